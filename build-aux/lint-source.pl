@@ -64,6 +64,7 @@ my %in_library = map { my $top = $_; map { $_ => 1 } grep { m{^\Q$top\E(/(?!sqli
     @library;
 my $is_product = qr{^(engine|wal|index|sql-lite-frontend|services|tools|bindings)(/|$)};
 my $may_share_a_line = qr{^index/kv/\w+$};
+my $layer_with_its_legacy = qr{^(sql-lite-frontend)/(\w+) \1/legacy/\2$};
 
 my $number = 0;
 for (split /\n/, slurp('build-aux/lint-allow')) {
@@ -274,7 +275,8 @@ for my $folder (grep { $_ =~ $is_product && !exists $height{$_} } sort keys %sou
 for my $folder (grep { !$source_folders{$_} } @layers) {
     finding('layers', 'LAYERS', 1, "$folder is on the list and has no sources");
 }
-for my $folder (grep { $_ !~ $may_share_a_line } map { @$_ > 1 ? @$_ : () } @layer_lines) {
+my @shared_lines = grep { @$_ > 1 && "@$_" !~ $layer_with_its_legacy } @layer_lines;
+for my $folder (grep { $_ !~ $may_share_a_line } map { @$_ } @shared_lines) {
     finding('layers', 'LAYERS', 1, "$folder may not share a line");
 }
 for my $folder (grep { $folders_in{$_} > $limit{subfolders} } sort keys %folders_in) {

@@ -17,16 +17,14 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_base.h"
-#include "sql-lite-frontend/api/migrate.h"
+#include "sql-lite-frontend/legacy/api/migrate.h"
 #include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/ddl/ddl.h"
-#include "sql-lite-frontend/dml/migrate_write.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/plan/plan.h"
 #include "sql-lite-frontend/pragma/settings.h"
-#include "sql-lite-frontend/resolve/stale_results.h"
-#include "sql-lite-frontend/dml/dump_rows.h"
+#include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/ddl/ddl_replace.h"
 #include "sql-lite-frontend/ddl/standardize.h"
@@ -193,12 +191,8 @@ static sdb_status follow_schema(struct sdb_stmt *s)
 
 static sdb_status refresh(struct sdb_stmt *s)
 {
-    sdb_status status = follow_schema(s);
-
-    while (status == SDB_OK && s->run.assumptions &&
-           (status = sdb__results_verify(&s->run)) == SDB_END)
-        status = reoptimize(s);
-    return status;
+    TRY(follow_schema(s));
+    return migrate_for_plan(s, reoptimize);
 }
 
 /* Does what a statement did stay, though it may have failed? */
@@ -245,7 +239,6 @@ static sdb_status write_freely(struct sdb_stmt *s)
     take_counters(s);
     TRY(refresh(s));
     if (s->is_ignored) return SDB_OK;
-    if (s->changer && s->sql->schema->stale_entries) TRY(sdb__migrate_ahead(s));
     if (s->parse.statement->kind == STATEMENT_ALTER_TABLE) {
         const struct definition *d = s->parse.statement->definition;
 
@@ -522,7 +515,7 @@ static sdb_status begin(struct sdb_stmt *s)
     s->run.deadline_ns =
         s->sql->options.time_ms ? sdb__clock_now_ns() + s->sql->options.time_ms * SDB_MS_NS : 0;
     s->row = 0;
-    if (s->sql->schema->stale_entries && !s->caller) TRY(sdb__migrate_before(s));
+    TRY(migrate_before(s));
     if (statement->explain) return begin_reading(s); /* it is no SELECT if planning has failed */
     if (is_change(s) || is_definition(s) || is_writing_select(s)) return run_writing(s);
     if (is_attachment(s)) return sdb__stmt_attach(s, begin_reading(s));

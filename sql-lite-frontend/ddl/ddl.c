@@ -22,7 +22,8 @@
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/create_as.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
-#include "sql-lite-frontend/resolve/misread_times.h"
+#include "sql-lite-frontend/legacy/ddl/new_keys.h"
+#include "sql-lite-frontend/legacy/resolve/misread_times.h"
 #include "sql-lite-frontend/ddl/ddl_warnings.h"
 #include "sql-lite-frontend/ddl/index_checks.h"
 #include "sql-lite-frontend/ddl/rename.h"
@@ -30,11 +31,11 @@
 #include "sql-lite-frontend/dml/change_counters.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/dml/matview.h"
+#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
 #include "sql-lite-frontend/method/default_option.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/rowkey.h"
-#include "sql-lite-frontend/schema/time_keys.h"
 
 /* IF NOT EXISTS takes a table for a view, but neither of them for an index. */
 static sdb_status name_taken(const struct definition *d, const char *kind, bool is_index)

@@ -65,27 +65,4 @@ SDB_MUST_USE sdb_status sdb__alter_run(struct sdb_stmt *stmt);
 /* PRAGMA dialect = … (ddl/dialect_setting.c). */
 SDB_MUST_USE sdb_status sdb__dialect_set(struct sdb_sql *sql, int place, bool is_standard);
 
-/* ---- new_keys.c --------------------------------------------------------------------------- */
-
-/*
- * Chooses the form of a new index, or of the primary key if that is NULL, and sets the feature bit
- * that it needs. *out_text is NULL for the old form, and otherwise the table's text. A TIMESTAMP
- * key is old if all others of its database are, or if a member of the cluster needs that.
- */
-SDB_MUST_USE sdb_status sdb__migrate_new_key(const struct sdb_sql *sql, int database,
-                                             const struct table *table, const struct index *index,
-                                             const char **out_text);
-/* Remembers the form of each database's keys, which ALTER TABLE may drop and create again. */
-void sdb__migrate_note_alter(struct sdb_sql *sql);
-/* Gives an index that is about to be filled the duplicates flag, if that was requested. */
-SDB_MUST_USE sdb_status sdb__migrate_new_index(struct sdb_stmt *stmt, const struct definition *d);
-
-/* ---- verify_results.c --------------------------------------------------------------------- */
-
-/* Verifies run->assumptions in its transactions. SDB_END: one is false, so plan again. */
-SDB_MUST_USE sdb_status sdb__results_verify(struct run *run);
-/* Whether a table's stale results can be recomputed. One scan for each stale index. */
-SDB_MUST_USE sdb_status sdb__results_are_computable(struct run *run, const struct table *table,
-                                                    bool *out);
-
 #endif

@@ -14,7 +14,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/method_write.h"
-#include "sql-lite-frontend/dml/migrate_write.h"
+#include "sql-lite-frontend/legacy/dml/migrate_write.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/dml/row_hook.h"
 #include "sql-lite-frontend/dml/change_counters.h"

@@ -10,8 +10,8 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/dml/migrate_write.h"
-#include "sql-lite-frontend/resolve/stale_results.h"
+#include "sql-lite-frontend/legacy/dml/migrate_write.h"
+#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/resolve/real_digits.h"

@@ -25,7 +25,7 @@ SDB_MUST_USE sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct t
 /* Fills an index of a view, for CREATE INDEX and REINDEX. A stale view is recomputed first. */
 SDB_MUST_USE sdb_status sdb__matview_build_index(struct sdb_stmt *stmt, int database,
                                                  const char *name);
-/* Recomputes a stale view for api/migrate.h. Its tables must not be stale. */
+/* Recomputes a stale view for legacy/api/migrate.h. Its tables must not be stale. */
 SDB_MUST_USE sdb_status sdb__matview_refill(struct sdb_stmt *stmt, const struct table *view);
 /* SDB_CORRUPT: an entry is invalid, or an index or a maintained view differs from its source. */
 SDB_MUST_USE sdb_status sdb__matview_check(const struct run *run, const struct table *view);

@@ -7,10 +7,9 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/method_write.h"
-#include "sql-lite-frontend/dml/migrate_write.h"
+#include "sql-lite-frontend/legacy/dml/migrate_write.h"
 #include "sql-lite-frontend/plan/select/plan_select.h"
-#include "sql-lite-frontend/resolve/stale_results.h"
-#include "sql-lite-frontend/resolve/misread_times.h"
+#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/plan/select/packed_values.h"
@@ -621,8 +620,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     narrow_target(planner, c, change->table, statement->name);
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
     if (!c->writer) return NULL;
-    if (r->schema->stale_entries) sdb__results_plan_keeping(c->writer, r, over);
-    if (c->kind < STATEMENT_DELETE) sdb__misread_times_warn(r->p, r->schema, c->writer->table);
+    sdb__migrate_plan_change(c, r, over);
     c->earlier = planner->changers;
     planner->changers = c;
     c->is_direct = c->kind > STATEMENT_DELETE;

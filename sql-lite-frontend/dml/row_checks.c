@@ -8,7 +8,7 @@
  */
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/dml/dump_rows.h"
+#include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/types/stored_value.h"

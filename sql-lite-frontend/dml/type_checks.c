@@ -13,7 +13,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
-#include "sql-lite-frontend/dml/dump_rows.h"
+#include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 
 static bool may_change_column(const struct changer *c, unsigned column)

@@ -198,21 +198,6 @@ void sdb__writer_order(struct writer *w, struct parse *p);
 bool sdb__upsert_is_for(const struct writer *w, const struct upsert *upsert,
                         const struct index *index);
 
-/* ---- old TIMESTAMP keys (old_time_key.c) --------------------------------------------------- */
-
-/*
- * Does writing w->row, whose key is `own` if it exists, add a duplicate to a unique key? Then
- * w->other_key is the key of a row that it collides with. `index` NULL: the primary key. Otherwise
- * w->entry must be the row's key in it, without a NULL.
- */
-SDB_MUST_USE sdb_status sdb__old_time_key_collides(struct writer *w, const struct index *index,
-                                                   int64_t number, sdb_slice own, bool *out);
-/* The same for any row but `own`, also if that is stored with this key already. It only reads. */
-SDB_MUST_USE sdb_status sdb__old_time_key_find(struct writer *w, const struct index *index,
-                                               int64_t number, sdb_slice own, bool *out_found);
-/* SDB_CORRUPT, with a message that names both: the row w->key equals another in its primary key. */
-SDB_MUST_USE sdb_status sdb__old_time_key_verify(struct writer *w);
-
 /* ---- numbers of new rows (sequences.c) ---------------------------------------------------- */
 
 /* The new row's number, and whether one is there that has it. */

@@ -30,18 +30,3 @@ bool sdb__is_called_by_writer(const struct sdb_sql *sql)
         writers += s->steps && !sdb__session_calls.reads_only(s);
     return writers > 1 + (unsigned)sql->depth; /* such as the actions of foreign keys */
 }
-
-bool sdb__migrate_may_request(const struct sdb_sql *sql)
-{
-    return sql->migration.may_restart && sql->migration.effects == sql->effects &&
-           (sql->running == 1 || !sdb__is_called_by_writer(sql));
-}
-
-sdb_status sdb__migrate_request(struct sdb_sql *sql, enum table_change change,
-                                const struct table *table, const struct index *index)
-{
-    assert(sdb__migrate_may_request(sql));
-    sql->migration.request =
-        (struct table_request){change, table->database, table->id, index ? index->id : 0};
-    return FAIL(SDB_INVALID, "table \"%s\" must be migrated first: run REINDEX", table->name);
-}

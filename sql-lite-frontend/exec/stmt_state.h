@@ -115,11 +115,6 @@ SDB_MUST_USE sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt);
  */
 SDB_MUST_USE sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table);
 
-/* Whether the running statement can be restarted for a request. */
-bool sdb__migrate_may_request(const struct sdb_sql *sql);
-/* Records a request, and returns the error with which the statement has to fail. */
-SDB_MUST_USE sdb_status sdb__migrate_request(struct sdb_sql *sql, enum table_change change,
-                                             const struct table *table, const struct index *index);
 /* Whether the writing statement runs in a callback of another that is not just a query. */
 bool sdb__is_called_by_writer(const struct sdb_sql *sql);
 

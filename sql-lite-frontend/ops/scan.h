@@ -61,7 +61,7 @@ struct scan_op {
     bool has_searched_bounds;  /* if they depend on stored keys (exec/stored_key.h) */
     struct buffer later_keys;  /* see struct later_part */
     bool spans_spellings;      /* an equal part is an old TIMESTAMP, so its bytes may vary */
-    struct writer *generator;  /* recomputes stale generated columns (method/current_values.h) */
+    struct writer *generator;  /* recomputes stale generated columns (current_values.h) */
     bool is_estimate;          /* there is no transaction to search in */
     bool has_index_columns;    /* which are NULL here (method/method.h) */
     uint64_t sized, valued;    /* as in struct outlined (exec/compile/row_outline.h) */

@@ -22,12 +22,12 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
 #include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/ops/scan.h"
 #include "sql-lite-frontend/exec/stored_key.h"
-#include "sql-lite-frontend/schema/time_keys.h"
 
 /* ---- ranges ------------------------------------------------------------------------------- */
 

@@ -29,7 +29,7 @@
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/parse/grammar.h"
-#include "sql-lite-frontend/parse/later_syntax.h"
+#include "sql-lite-frontend/legacy/parse/later_syntax.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/parse/packed_rows.h"
 

@@ -12,7 +12,7 @@
  */
 #include <math.h>
 
-#include "sql-lite-frontend/resolve/migrate_keys.h"
+#include "sql-lite-frontend/legacy/resolve/migrate_keys.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
 enum { CACHED_MOST = 32768 }; /* rows of such a one */

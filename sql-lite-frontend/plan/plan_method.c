@@ -14,7 +14,7 @@
 #include "sql-lite-frontend/ops/op_method.h"
 #include "sql-lite-frontend/plan/plan_method.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
-#include "sql-lite-frontend/resolve/stale_results.h"
+#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/plan/method_offer.h"
 #include "sql-lite-frontend/plan/method_order.h"

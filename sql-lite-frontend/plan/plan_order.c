@@ -22,7 +22,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/plan/plan_method.h"
-#include "sql-lite-frontend/resolve/migrate_keys.h"
+#include "sql-lite-frontend/legacy/resolve/migrate_keys.h"
 #include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/table_method.h"
 #include "sql-lite-frontend/plan/plan_sources.h"

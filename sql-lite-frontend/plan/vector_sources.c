@@ -3,7 +3,7 @@
 #include "sql-lite-frontend/batch/vector_source.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
-#include "sql-lite-frontend/resolve/stale_results.h"
+#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/schema/table_method.h"
 
 enum { SEARCHED_CTES_MAX = 32 }; /* any further ones count as row sources */

@@ -82,7 +82,7 @@ static sdb_status open_query(struct check_op *c, const struct checked_key *key)
     const bool may_assume = sql->migration.may_assume;
     struct select *select;
 
-    /* An assumption about an index would outlive this plan (resolve/stale_results.h). */
+    /* An assumption about an index would outlive this plan (legacy/resolve/stale_results.h). */
     sql->migration.may_assume = false;
     parse_init(&c->parse, &c->arena, "");
     c->planner = (struct planner){.p = &c->parse, .schema = c->schema, .run = c->op.eval.run,

@@ -13,8 +13,9 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/method_ddl.h"
+#include "sql-lite-frontend/legacy/ddl/verify_results.h"
 #include "sql-lite-frontend/pragma/settings.h"
-#include "sql-lite-frontend/resolve/stale_results.h"
+#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -28,7 +29,7 @@ static void add_problem(void *context, const char *problem)
     sdb__text_add(t, problem);
 }
 
-/* Reports a stale table that a migration (api/migrate.h) would fail on. */
+/* Reports a stale table that a migration (legacy/api/migrate.h) would fail on. */
 static sdb_status report_stale(struct run *run, const struct table *table,
                                struct sql_text *problems)
 {

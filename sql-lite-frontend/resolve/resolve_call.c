@@ -10,9 +10,9 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/exec/builtin.h"
+#include "sql-lite-frontend/legacy/resolve/new_names.h"
 #include "sql-lite-frontend/resolve/unknown_function.h"
 #include "sql-lite-frontend/schema/connection.h"
-#include "sql-lite-frontend/schema/semantics.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/func/analytics/standard_functions.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -62,18 +62,6 @@ const struct function *sdb__watch_any(const struct resolver *r)
     return sdb__function_find(NULL, "char", 1, &exists); /* which takes any number of arguments */
 }
 
-static void check_stored_builtin(struct resolver *r, const struct expr *x)
-{
-    const char *caller = sdb__function_is_analytic(x->function) ||
-                                 sdb__function_is_nested(x->function) ||
-                                 sdb__semantics_is_vector_name(x->name)
-                             ? sdb__semantics_find_caller(r->schema, x->name) : NULL;
-
-    if (caller)
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "no such function: %s; %s needs the one of the "
-                        "program that created it", x->name, caller);
-}
-
 void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
 {
     const struct own_function *defined = r->builtins_only ? NULL : r->schema->functions;
@@ -89,7 +77,7 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
     if (defined) x->function = sdb__trust_function(r, defined, core, x->at);
     if (x->is_standard && !defined && sdb__standard_function(x->name, count))
         x->function = sdb__standard_function(x->name, count);
-    if (r->is_definition && !r->watch && !defined) check_stored_builtin(r, x);
+    if (r->is_definition && !r->watch && !defined) sdb__new_names_check(r, x);
     EACH_FEATURE(feature)
         if (x->function && (*feature)->bind_function)
             x->function = (*feature)->bind_function(r, x->function);

@@ -12,10 +12,9 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/name_guard.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
-#include "sql-lite-frontend/resolve/migrate_keys.h"
 #include "sql-lite-frontend/resolve/schema_trust.h"
 #include "sql-lite-frontend/resolve/source_calls.h"
-#include "sql-lite-frontend/resolve/stale_results.h"
+#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
@@ -70,8 +69,7 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
     if (!may_open(r, source, view)) return;
     (void)sdb__nesting_begin(&inner);
     own.status = sdb__parse_statement(r->p->arena, view->text, strlen(view->text), &own, &size);
-    if (own.status == SDB_OK && view->materialization &&
-        (!view->is_stale || sdb__results_may_assume_view(r->schema, view))) {
+    if (own.status == SDB_OK && view->materialization && view_is_readable(r->schema, view)) {
         source->select = sdb__stored_views.resolve(&inner, source, view);
     } else if (own.status == SDB_OK) {
         inner.builtins_only = view->is_stale;
@@ -153,7 +151,7 @@ static void find_index(struct resolver *r, struct source *source, const struct t
     source->insists = !resolver_is_stored(r) && !table->is_view;
     for (const struct index *i = table->indexes; i; i = i->next) {
         if (sdb__name_compare(i->name, source->indexed_by) != 0) continue;
-        if (index_is_readable(r->schema, i) && !sdb__nocase_has_old_results(r->schema, i)) return;
+        if (index_may_be_required(r->schema, i)) return;
         source->indexed_by = NULL; /* the table is scanned until the index is rebuilt */
         source->insists = false;
         source->not_indexed = true;

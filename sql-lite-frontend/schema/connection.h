@@ -120,7 +120,7 @@ enum table_change {
     KEY_HAS_DUPLICATES /* a UNIQUE index gets the duplicates flag, for the rows of a dump */
 };
 
-/* Old formats, and the statement that is running (api/migrate.h). */
+/* Old formats, and the statement that is running (legacy/api/migrate.h). */
 struct migration_state {
     struct table_request {
         enum table_change change;
@@ -133,7 +133,7 @@ struct migration_state {
     bool may_restart;            /* requests are served: the statement is undone and runs again */
     bool may_assume;             /* what is planned has its stale indexes verified before it runs */
     bool keeps_duplicates;       /* an old index that is filled again keeps all its spellings */
-    bool is_dump_statement;      /* it has a form that .dump writes (dml/dump_rows.h) */
+    bool is_dump_statement;      /* it has a form that .dump writes (legacy/dml/dump_rows.h) */
     bool has_left_dump;          /* an earlier one of the transaction has not */
 };
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* schema.c: the entries of the schema, read and written. define.c makes tables of their texts. */
 #include "engine/sync/stack.h"
+#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
+#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 #include <assert.h>
@@ -15,7 +17,7 @@
 #include "engine/pager/superblock.h"
 #include "engine/value/record.h"
 #include "sql-lite-frontend/schema/schema_copy.h"
-#include "sql-lite-frontend/schema/semantics.h"
+#include "sql-lite-frontend/legacy/schema/semantics.h"
 
 enum {
     FIELD_KIND, FIELD_NAME, FIELD_TABLE, FIELD_KEYSPACE, FIELD_TEXT,

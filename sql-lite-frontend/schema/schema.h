@@ -106,7 +106,7 @@ static inline bool parts_have_labels(const struct part *parts, unsigned count)
 enum { ROWID = -1, EXPRESSION = -2, REFERENCE_MOST = 32 };
 enum origin { ORIGIN_CREATED, ORIGIN_UNIQUE, ORIGIN_PRIMARY };
 
-/* The planner reads a READY index, and a STALE one that ddl/verify_results.c finds to be right. */
+/* The planner reads a READY index, and a STALE one that verify_results.c finds to be right. */
 enum index_state {
     INDEX_READY,
     INDEX_STALE,      /* holds an earlier release's results; writers do not maintain it */
@@ -115,7 +115,7 @@ enum index_state {
     TABLE_HAS_FAILED_VALUES = INDEX_DUPLICATES /* the meaning of that flag in a table's entry */
 };
 
-/* Whether results that an earlier release stored equal the current ones (ddl/verify_results.c). */
+/* Whether results that an earlier release stored equal the current ones (verify_results.c). */
 struct verdict {
     enum { RESULTS_UNKNOWN, RESULTS_CURRENT, RESULTS_DIFFER } results;
     uint64_t epoch, commit; /* sdb__txn_epoch and sdb__txn_base of the comparison */

@@ -84,45 +84,8 @@ bool sdb__schema_header_is_standard(sdb_slice key, sdb_slice value);
 /* Appends a table to those of its database. */
 void sdb__schema_link_table(struct schema *schema, struct table *table);
 
-/* ---- semantics.c -------------------------------------------------------------------------- */
-
-/*
- * The semantics version that an entry needs. An index's table is found in `txn`, or in `list`.
- * `is_to_store`: the version that 0.4.0 expects, if the file already excludes earlier releases.
- */
-SDB_MUST_USE sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *entry,
-                                              bool is_to_store, int *out);
-int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry);
-/* The groups of names that were not built in in version 0.2.0. These bits are stored. */
-enum { NEW_NAMES_ANALYTIC = 1, NEW_NAMES_VECTOR = 2, NEW_NAMES_VECTOR_TYPE = 4,
-       NEW_NAMES_NESTED = 8 };
-/* The groups whose names its stored expressions call, or its columns have as types. */
-uint8_t sdb__semantics_calls_new_name(const struct entry *entry);
-/* Whether a text, which may be NULL, contains a lowercase word in any case. */
-bool sdb__semantics_mentions(const char *text, const char *word);
-/* A hash of a name that ignores its case and quotes. It is less than NAME_SLOTS. */
-enum { NAME_SLOTS = 4093 };
-uint16_t sdb__semantics_name_slot(struct token name);
-/* The version that the text of a maintained view needs if it reads `table`, or 0. */
-int sdb__semantics_of_view(const char *text, const struct entry *table);
-
-static inline bool entry_names_nocase(const struct entry *entry)
-{
-    return entry->keyspace && sdb__semantics_mentions(entry->text, "nocase");
-}
-
-/* ---- semantics_views.c -------------------------------------------------------------------- */
-
-/* sdb__semantics_stored for a view. */
-SDB_MUST_USE sdb_status sdb__semantics_stored_view(sdb_db *db, sdb_txn *txn,
-                                                   const struct entry *entry, int *out);
-/* Sets the state of the stale views, once all entries of a database are loaded. */
-void sdb__semantics_find_stale_views(struct schema *schema, int database);
-
 /* ---- time_keys.c -------------------------------------------------------------------------- */
 
-/* Sets `is_time_unchecked` and `follows_time_table` of the entry that is to follow `list`. */
-void sdb__time_keys_find_old(const struct made_list *list, struct made *made);
 /* Gives the TIMESTAMP parts of a parsed table or index the collation of its stored keys. */
 SDB_MUST_USE sdb_status sdb__time_keys_collate(struct arena *arena, const struct made *made);
 

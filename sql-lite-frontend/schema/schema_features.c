@@ -5,11 +5,12 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
 #include "sql-lite-frontend/parse/dialect.h"
-#include "sql-lite-frontend/parse/later_syntax.h"
+#include "sql-lite-frontend/legacy/parse/later_syntax.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
-#include "sql-lite-frontend/schema/semantics.h"
+#include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 
 sdb_status sdb__schema_need_syntax(sdb_db *db, const struct entry *entry, int builtins)

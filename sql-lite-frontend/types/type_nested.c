@@ -9,7 +9,7 @@
 
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
-#include "sql-lite-frontend/schema/semantics.h"
+#include "sql-lite-frontend/legacy/schema/semantics.h"
 
 #define TEXT_FUNCTIONS                                                                             \
     "like ilike glob regexp* instr strpos contains starts_with ends_with substr* left right "      \

@@ -32,6 +32,9 @@ like "$status:$out" '1:*wal/more has sources and is not on the list' "LAYERS mus
 echo 'wal wal/more' >LAYERS
 run perl build-aux/lint-source.pl . wal
 like "$status:$out" '1:*wal/more may not share a line' "only core stages may form a cycle"
+echo 'sql-lite-frontend/dml sql-lite-frontend/legacy/api' >LAYERS
+run perl build-aux/lint-source.pl . wal
+like "$status:$out" '1:*legacy/api may not share a line' "a legacy folder belongs to its own layer"
 rm -r wal/more && echo wal >LAYERS
 echo 'test_LDFLAGS = -Wl,--wrap=read' >>wal/local.am
 run perl build-aux/lint-source.pl . wal

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "sql-lite-frontend/api/migrate_all.h"
+#include "sql-lite-frontend/legacy/api/migrate_all.h"
 #include "tools/commands/commands.h"
 #include "tools/common/encode.h"
 

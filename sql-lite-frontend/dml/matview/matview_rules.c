@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/dml/matview/matview_query.h"
 #include "sql-lite-frontend/func/analytics/list_members.h"
+#include "sql-lite-frontend/legacy/exec/migrate_request.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/resolve/extended_query.h"

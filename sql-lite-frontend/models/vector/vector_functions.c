@@ -2,7 +2,7 @@
 /*
  * vector_functions.c: the SQL functions of vectors, under pgvector's names and libSQL's.
  *
- * A new name must also be listed in schema/semantics.c.
+ * A new name must also be listed in legacy/schema/semantics.c.
  */
 #include <math.h>
 

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # The earlier release stores random comparisons of typed columns in indexes. Those that this
-# release takes to be unaffected (schema/comparisons.h) must have the results that it computes.
+# release takes to be unaffected (comparisons.h) must have the results that it computes.
 # shellcheck source=tests/lib/tap.sh
 . "${srcdir:-.}/tests/lib/tap.sh"
 

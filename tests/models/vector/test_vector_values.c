@@ -8,7 +8,7 @@
 #include "index/ann/ann_sketch.h"
 #include "sql-lite-frontend/models/vector/vector_model.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
-#include "sql-lite-frontend/schema/semantics.h"
+#include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "tests/models/vector/vector_fixture.h"
 
 static sdb_db *db;

@@ -4,7 +4,7 @@
 #include <sdb/hook.h>
 
 #include "engine/pager/superblock.h"
-#include "sql-lite-frontend/schema/semantics.h"
+#include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "tests/golden/golden_file.h"
 #include "tests/sql/sql_fixture.h"
 

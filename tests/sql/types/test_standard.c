@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "sql-lite-frontend/schema/schema_entry.h"
-#include "sql-lite-frontend/schema/semantics.h"
+#include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "tests/sql/sql_memory.h"
 
 static void open_standard(void)

@@ -1,0 +1,700 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* semantics.c: the functions whose results have changed, and the search for them in definitions. */
+#include "sql-lite-frontend/legacy/schema/semantics.h"
+
+#include <endian.h>
+#include <string.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/bytes.h"
+#include "engine/base/status.h"
+#include "engine/pager/superblock.h"
+#include "engine/text/embedding.h"
+#include "index/kv/core/above.h"
+#include "index/kv/db/content_features.h"
+#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
+#include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/legacy/schema/comparisons.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
+
+#define QUERY "query" /* as a kind of definition: all of its text is stored expressions */
+
+enum use { AS_CALL, AS_OPERATOR, AS_CALL_PREFIX };
+
+static const struct change_of_result {
+    const char *name;
+    enum use use;
+    int version;
+} changes[] = {
+    {"->", AS_OPERATOR, 1},    {"->>", AS_OPERATOR, 1},      {"glob", AS_OPERATOR, 1},
+    {"like", AS_OPERATOR, 1},  {"json", AS_CALL_PREFIX, 1},  {"date", AS_CALL, 1},
+    {"datetime", AS_CALL, 1},  {"format", AS_CALL, 1},       {"julianday", AS_CALL, 1},
+    {"ltrim", AS_CALL, 1},     {"printf", AS_CALL, 1},       {"quote", AS_CALL, 1},
+    {"replace", AS_CALL, 1},   {"round", AS_CALL, 1},        {"rtrim", AS_CALL, 1},
+    {"soundex", AS_CALL, 1},   {"strftime", AS_CALL, 1},     {"substr", AS_CALL, 1},
+    {"substring", AS_CALL, 1}, {"time", AS_CALL, 1},         {"timediff", AS_CALL, 1},
+    {"trim", AS_CALL, 1},      {"unhex", AS_CALL, 1},        {"unicode", AS_CALL, 1},
+    {"unistr", AS_CALL, 1},    {"unistr_quote", AS_CALL, 1}, {"unixepoch", AS_CALL, 1},
+};
+
+enum { CAST_NUMERIC_VERSION = 1, SEPARATED_INT64_MIN_VERSION = 1, INT64_DIGITS = 19 };
+
+static bool starts_with(struct token token, const char *word)
+{
+    return token.size >= strlen(word) && ascii_ncasecmp(token.text, word, strlen(word)) == 0;
+}
+
+static bool is_word(struct token token, const char *word)
+{
+    return token.size == strlen(word) && starts_with(token, word);
+}
+
+/* Is a CAST to this type certainly not one to NUMERIC? */
+static bool is_plain_type(struct token type)
+{
+    return starts_with(type, "int") || is_word(type, "text") || is_word(type, "real") ||
+           is_word(type, "blob");
+}
+
+/* The version that changed what a token of an expression stands for, or 0. */
+static int version_of(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    if (is_word(token, "as")) return is_plain_type(next) ? 0 : CAST_NUMERIC_VERSION;
+    if (ascii_is_digit(*token.text) && token.size > INT64_DIGITS &&
+        memchr(token.text, '_', token.size))
+        return SEPARATED_INT64_MIN_VERSION;
+    if (token.size > 2 && strchr("\"`[", *token.text))
+        token = (struct token){token.text + 1, token.size - 2};
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        const struct change_of_result *c = &changes[i];
+
+        if (c->use != AS_OPERATOR && !is_word(next, "(")) continue;
+        if (c->use == AS_CALL_PREFIX ? starts_with(token, c->name) : is_word(token, c->name))
+            return c->version;
+    }
+    return 0;
+}
+
+/* Spares most tables the tokenizer: a generated column has "AS (", perhaps around a comment. */
+static bool may_have_generated_column(const char *text)
+{
+    const char *line_comment = strstr(text, "--");
+
+    for (const char *open = strchr(text, '('); open; open = strchr(open + 1, '(')) {
+        const char *end = open;
+
+        for (; end > text && ascii_is_space(end[-1]); end--)
+            if (end[-1] != ' ' && line_comment && line_comment < end) return true;
+        if (end - text >= 2 &&
+            (ascii_ncasecmp(end - 2, "as", 2) == 0 || memcmp(end - 2, "*/", 2) == 0))
+            return true;
+    }
+    return false;
+}
+
+/* Spares most indexes the search for calls: their only parenthesis opens the list of columns. */
+static bool may_have_call(const char *text)
+{
+    const char *open = text ? strchr(text, '(') : NULL;
+
+    return open && strchr(open + 1, '(');
+}
+
+typedef int (*token_score_fn)(const void *context, struct token token, struct token next);
+
+/* The highest score of any token in the stored expressions of a definition. */
+static int highest_score(const char *kind, const char *text, token_score_fn score,
+                         const void *context)
+{
+    const bool is_query = strcmp(kind, QUERY) == 0;
+    const bool is_index = is_query || strcmp(kind, "index") == 0;
+    const char *end;
+    struct token token, next;
+    int needed = 0;
+    size_t depth = is_query; /* of parentheses within stored expressions; 0: outside of them */
+    bool begins = is_index; /* the next parenthesis opens them */
+    bool has_lists;
+
+    if (!text || (!is_index && (strcmp(kind, "table") != 0 || !may_have_generated_column(text))))
+        return 0;
+    end = text + strlen(text);
+    has_lists = sdb__dialect_is_standard(text, end, false);
+    for (token = next_word(&text, end); token.size; token = next) {
+        next = sdb__next_word_in(&text, end, has_lists);
+        if (!depth) {
+            depth = begins && is_word(token, "(");
+            begins = is_index || is_word(token, "as");
+        } else if (is_word(token, "(")) {
+            depth++;
+        } else if (is_word(token, ")")) {
+            if (!is_index) depth--; /* the WHERE of an index follows its columns */
+        } else {
+            int version = score(context, token, next);
+
+            if (version > needed) needed = version;
+        }
+    }
+    return needed;
+}
+
+int sdb__semantics_needed(const char *kind, const char *text)
+{
+    return highest_score(kind, text, version_of, NULL);
+}
+
+/* Every open runs this on each definition, so it compares only around the word's third letter. */
+bool sdb__semantics_mentions(const char *text, const char *word)
+{
+    const char letters[] = {word[2], (char)ascii_to_upper(word[2]), '\0'};
+
+    for (const char *at = text; at && (at = strpbrk(at, letters)) != NULL; at++)
+        if (at - text >= 2 && ascii_ncasecmp(at - 2, word, strlen(word)) == 0) return true;
+    return false;
+}
+
+/* ---- names that became built-in ----------------------------------------------------------- */
+
+static int is_call_of(const void *name, struct token token, struct token next)
+{
+    if (token.size > 2 && strchr("\"`[", *token.text))
+        token = (struct token){token.text + 1, token.size - 2};
+    return is_word(token, name) && is_word(next, "(");
+}
+
+static int is_call_of_new_name(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    for (size_t i = 0; is_word(next, "(") && sdb__analytic_lists[i]; i++)
+        for (const struct function *f = sdb__analytic_lists[i]; f->name; f++)
+            if (is_call_of(f->name, token, next)) return NEW_NAMES_ANALYTIC;
+    return 0;
+}
+
+static int is_call_of_nested_name(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    for (size_t i = 0; is_word(next, "(") && !is_word(token, "||") && sdb__nested_lists[i]; i++)
+        for (const struct function *f = sdb__nested_lists[i]; f->name; f++)
+            if (is_call_of(f->name, token, next)) return NEW_NAMES_NESTED;
+    return 0;
+}
+
+/* They are listed here because a build without them must mark its entries in the same way. */
+static const char *const vector_names[] = {
+    "binary_quantize", "cosine_distance", "hamming_distance", "inner_product", "jaccard_distance",
+    "l1_distance", "l2_distance", "l2_norm", "l2_normalize", "subvector", "vector", "vector16",
+    "vector1bit", "vector32", "vector64", "vector8", "vector_concat", "vector_dims",
+    "vector_distance_cos", "vector_distance_dot", "vector_distance_l2", "vector_extract",
+    "vector_from_blob", "vector_int8", "vector_negative_inner_product", "vector_norm",
+    "vector_slice", "vectorb16", NULL};
+
+bool sdb__semantics_is_vector_name(const char *function)
+{
+    for (const char *const *name = vector_names; *name; name++)
+        if (sdb__name_compare(*name, function) == 0) return true;
+    return false;
+}
+
+static int is_call_of_vector_name(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    for (const char *const *name = vector_names; *name && is_word(next, "("); name++)
+        if (is_call_of(*name, token, next)) return NEW_NAMES_VECTOR;
+    return 0;
+}
+
+uint8_t sdb__semantics_calls_new_name(const struct entry *entry)
+{
+    const bool has_vector_type = entry->text && strcmp(entry->kind, "table") == 0 &&
+                                 sdb__embedding_mentions_checked_type(entry->text);
+
+    if (!may_have_call(entry->text)) return has_vector_type ? NEW_NAMES_VECTOR_TYPE : 0;
+    return (uint8_t)((has_vector_type ? NEW_NAMES_VECTOR_TYPE : 0) |
+                     highest_score(entry->kind, entry->text, is_call_of_new_name, NULL) |
+                     highest_score(entry->kind, entry->text, is_call_of_nested_name, NULL) |
+                     highest_score(entry->kind, entry->text, is_call_of_vector_name, NULL));
+}
+
+const char *sdb__semantics_find_caller(const struct schema *schema, const char *function)
+{
+    const struct token name = {function, (uint32_t)strlen(function)}, open = {"(", 1};
+    const int group = sdb__semantics_is_vector_name(function) ? NEW_NAMES_VECTOR
+                      : is_call_of_nested_name(NULL, name, open) ? NEW_NAMES_NESTED
+                                                              : NEW_NAMES_ANALYTIC;
+
+    for (int database = 0; database < DATABASES_MOST; database++)
+        for (size_t i = 0; i < schema->made[database].count; i++) {
+            const struct made *made = &schema->made[database].items[i];
+
+            if (made->needs_program & group &&
+                highest_score(made->entry.kind, made->entry.text, is_call_of, function))
+                return made->entry.name;
+        }
+    return NULL;
+}
+
+/* ---- typed expressions -------------------------------------------------------------------- */
+
+/* In a plain list of columns, each name is followed by a separator, an order or a collation. */
+static int is_expression_token(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    return !is_word(token, ",") && !is_word(token, "collate") && !is_word(next, ",") &&
+           !is_word(next, ")") && !is_word(next, "asc") && !is_word(next, "desc") &&
+           !is_word(next, "collate");
+}
+
+/* Whether it is an index with an expression or WHERE, or a table with a generated column. */
+static bool stores_expressions(const char *kind, const char *text)
+{
+    if (strcmp(kind, "table") == 0) return text && may_have_generated_column(text);
+    return highest_score(kind, text, is_expression_token, NULL);
+}
+
+uint16_t sdb__semantics_name_slot(struct token name)
+{
+    uint32_t hash = 0;
+
+    for (size_t i = 0; i < name.size; i++)
+        if (!strchr("\"'`[]", name.text[i]))
+            hash = 31 * hash + (uint8_t)ascii_to_lower(name.text[i]);
+    return (uint16_t)(hash % NAME_SLOTS);
+}
+
+static int is_typed_name(const void *is_typed, struct token token, struct token next)
+{
+    (void)next;
+    return ((const bool *)is_typed)[sdb__semantics_name_slot(token)];
+}
+
+static bool is_own_type_word(struct token word)
+{
+    static const char *const starts[] = {"bool", "date", "time", "decimal", "uuid", "json",
+                                         "interval"};
+
+    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
+        if (starts_with(word, starts[i])) return true;
+    return false;
+}
+
+/* The types that SEMANTICS_COMPARISONS affects. */
+static bool is_compared_type_word(struct token word)
+{
+    return is_word(word, "timestamp") || is_word(word, "boolean") || is_word(word, "decimal");
+}
+
+static struct token without_quotes(struct token word)
+{
+    if (word.size <= 2 || !strchr("\"'`[", *word.text)) return word;
+    return (struct token){word.text + 1, word.size - 2};
+}
+
+/* Whether the stored expressions name a typed column whose type begins with such a word. */
+static bool uses_typed_column(const char *kind, const char *text, const char *table_text,
+                              bool (*is_type_word)(struct token word))
+{
+    const char *end = table_text + strlen(table_text);
+    const bool has_lists = sdb__dialect_is_standard(table_text, end, false);
+    bool is_typed[NAME_SLOTS] = {false}, keeps_types = false, begins_column = false;
+    int depth = 0;
+
+    for (struct token token = next_word(&table_text, end), next; token.size; token = next) {
+        next = sdb__next_term(&table_text, end, has_lists);
+        if (begins_column && is_type_word(without_quotes(next)))
+            is_typed[sdb__semantics_name_slot(token)] = true;
+        depth += is_word(token, "(") - is_word(token, ")");
+        begins_column = depth == 1 && (is_word(token, "(") || is_word(token, ","));
+        keeps_types |= !depth && (is_word(token, "strict") || is_word(token, "typed") ||
+                                  is_word(token, "engine"));
+    }
+    return keeps_types && highest_score(kind, text, is_typed_name, is_typed);
+}
+
+static int is_geo_call(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    return starts_with(token, "st_") && is_word(next, "(");
+}
+
+/* Whether the stored expressions call an ST_ function, in a table that has a geography column. */
+static bool may_measure_geography(const char *kind, const char *text, const char *table_text)
+{
+    const char *end = table_text + strlen(table_text);
+    const bool has_lists = sdb__dialect_is_standard(table_text, end, false);
+    struct token token;
+
+    if (!may_have_call(text)) return false;
+    do token = sdb__next_word_in(&table_text, end, has_lists);
+    while (token.size && !is_word(token, "geography"));
+    return token.size && highest_score(kind, text, is_geo_call, NULL);
+}
+
+/* Whether a token may compare values or choose among them. IS [NOT] NULL does neither. */
+static int is_comparison_token(const void *context, struct token token, struct token next)
+{
+    static const char *const calls[] = {"coalesce", "greatest", "if",  "ifnull", "iif",
+                                        "least",    "max",      "min", "nullif"};
+
+    (void)context;
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++)
+        if (is_call_of(calls[i], token, next)) return true;
+    if (is_word(token, "is") || is_word(token, "not"))
+        return !is_word(next, "not") && !is_word(next, "null");
+    return strchr("=<>!", *token.text) || is_word(token, "in") || is_word(token, "between") ||
+           is_word(token, "case");
+}
+
+/* Release 0.4.0 requires SEMANTICS_COMPARISONS of all such entries. */
+static bool may_compare_typed_column(const struct entry *entry, const char *table_text)
+{
+    return uses_typed_column(entry->kind, entry->text, table_text, is_compared_type_word) &&
+           highest_score(entry->kind, entry->text, is_comparison_token, NULL);
+}
+
+int sdb__semantics_before_comparisons(const struct entry *entry, const char *table_text)
+{
+    const char *kind = entry->kind, *text = entry->text;
+
+    if (may_measure_geography(kind, text, table_text)) return SEMANTICS_GEOGRAPHY;
+    if (uses_typed_column(kind, text, table_text, is_own_type_word)) return SEMANTICS_TYPES;
+    return sdb__semantics_needed(kind, text);
+}
+
+/* ---- date modifiers and conversions of format() ------------------------------------------- */
+
+struct definition_text {
+    const char *end;
+    bool has_lists;
+};
+
+/* The outermost tokens of an argument. */
+struct argument_tokens {
+    struct token first, before_last, last;
+    size_t count;
+};
+
+/* Reads one argument, and the comma or parenthesis after it. Returns whether another follows. */
+static bool read_argument(const struct definition_text *text, const char **at,
+                          struct argument_tokens *out)
+{
+    *out = (struct argument_tokens){0};
+    for (size_t depth = 0;;) {
+        const struct token token = sdb__next_term(at, text->end, text->has_lists);
+
+        if (!token.size || (!depth && is_word(token, ")"))) return false;
+        if (!depth && is_word(token, ",")) return true;
+        if (is_word(token, "(")) depth++;
+        if (is_word(token, ")")) depth--;
+        if (!out->count++) out->first = token;
+        out->before_last = out->last;
+        out->last = token;
+    }
+}
+
+static bool is_string_argument(const struct argument_tokens *a)
+{
+    return a->count == 1 && *a->first.text == '\'';
+}
+
+/* A computed modifier may be any, unless it is an offset such as '+' || n or n || ' days'. */
+static bool may_be_new_modifier(const struct argument_tokens *a)
+{
+    if (is_string_argument(a))
+        return starts_with(a->first, "'end of ") ||
+               (starts_with(a->first, "'weekday ") && memchr(a->first.text, '-', a->first.size));
+    if (starts_with(a->first, "'+") || starts_with(a->first, "'-")) return false;
+    return !is_word(a->before_last, "||") || *a->last.text != '\'' || a->last.size < 3 ||
+           ascii_to_lower(a->last.text[a->last.size - 2]) != 's';
+}
+
+/* Whether a format may have the conversion %j or %J. */
+static bool may_convert_to_json(const struct argument_tokens *a)
+{
+    bool is_in_conversion = false;
+
+    if (!is_string_argument(a)) return true;
+    for (size_t i = 0; i < a->first.size; i++) {
+        const char c = a->first.text[i];
+
+        if (is_in_conversion && ascii_to_lower(c) == 'j') return true;
+        is_in_conversion = c == '%' || (is_in_conversion && strchr("-+ #,!.*l0123456789", c));
+    }
+    return false;
+}
+
+/* The number of the first argument of a call that is a date modifier, or 0. */
+static unsigned first_modifier(struct token token, struct token next)
+{
+    static const char *const names[] = {"date", "datetime", "julianday", "time", "unixepoch"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (is_call_of(names[i], token, next)) return 1;
+    return is_call_of("strftime", token, next) ? 2 : 0;
+}
+
+static int is_call_with_new_modifier(const void *text, struct token token, struct token next)
+{
+    const bool is_format = is_call_of("format", token, next) || is_call_of("printf", token, next);
+    const unsigned first = first_modifier(token, next);
+    const char *at = next.text + next.size;
+    bool has_more = is_format || first;
+
+    for (unsigned i = 0; has_more; i++) {
+        struct argument_tokens argument;
+
+        has_more = read_argument(text, &at, &argument);
+        if (!argument.count) return false;
+        if (is_format) return may_convert_to_json(&argument);
+        if (i >= first && may_be_new_modifier(&argument)) return true;
+    }
+    return false;
+}
+
+static bool may_use_new_modifiers(const char *kind, const char *text)
+{
+    struct definition_text whole;
+
+    if (!may_have_call(text) && strcmp(kind, QUERY) != 0) return false;
+    whole.end = text + strlen(text);
+    whole.has_lists = sdb__dialect_is_standard(text, whole.end, false);
+    return highest_score(kind, text, is_call_with_new_modifier, &whole);
+}
+
+/* ---- vectors as text ---------------------------------------------------------------------- */
+
+static int is_cast_to_text(const void *is_standard, struct token token, struct token next)
+{
+    return (is_word(token, "::") || (is_word(token, "as") && *(const bool *)is_standard)) &&
+           (is_word(next, "text") || is_word(next, "string") || starts_with(next, "char") ||
+            starts_with(next, "varchar"));
+}
+
+/* Whether the stored expressions may cast a vector to text, which used to return its bytes. */
+static bool may_print_vector(const char *kind, const char *text, const char *table_text)
+{
+    const bool is_standard = text && sdb__dialect_is_standard(text, strchr(text, 0), false);
+
+    if (!text || (!is_standard && !strstr(text, "::")) ||
+        !highest_score(kind, text, is_cast_to_text, &is_standard))
+        return false;
+    return sdb__semantics_mentions(text, "vector") || sdb__semantics_mentions(text, "halfvec") ||
+           highest_score(kind, text, is_call_of_vector_name, NULL) ||
+           (table_text && (sdb__embedding_mentions_checked_type(table_text) ||
+                           sdb__semantics_mentions(table_text, "bit(") ||
+                           sdb__semantics_mentions(table_text, "float8(")));
+}
+
+/* ---- numbers that were compared or stored as text ----------------------------------------- */
+
+static int is_number_in_quotes(const void *context, struct token token, struct token next)
+{
+    struct value number;
+
+    (void)context;
+    (void)next;
+    return *token.text == '\'' && token.size > 2 &&
+           sdb__numeral_read(token.text + 1, token.size - 2, &number) == NUMERAL_WHOLE;
+}
+
+/* In the standard dialect, '30' stayed text beside a number that has no static type. */
+static bool may_compare_quoted_number(const char *kind, const char *text)
+{
+    return text && strchr(text, '\'') && sdb__dialect_is_standard(text, strchr(text, 0), false) &&
+           highest_score(kind, text, is_number_in_quotes, NULL) &&
+           highest_score(kind, text, is_comparison_token, NULL);
+}
+
+static bool may_generate_decimal_text(const char *kind, const char *text)
+{
+    return text && strcmp(kind, "table") == 0 && may_have_generated_column(text) &&
+           (sdb__semantics_mentions(text, "dec") || sdb__semantics_mentions(text, "numeric")) &&
+           sdb__generated_may_copy_decimal(&sdb__mem_default, text);
+}
+
+/* ---- operands whose type was ignored ------------------------------------------------------ */
+
+static int is_boolean_in_quotes(const void *context, struct token token, struct token next)
+{
+    static const char *const words[] = {"'true'", "'false'", "'t'", "'f'",
+                                        "'yes'",  "'no'",    "'y'", "'n'"};
+
+    (void)context;
+    (void)next;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (is_word(token, words[i])) return true;
+    return false;
+}
+
+static int is_cast_of_null(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    return is_word(token, "null") && (is_word(next, "as") || starts_with(next, ":"));
+}
+
+static int is_concatenation(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    (void)next;
+    return is_word(token, "||");
+}
+
+static int is_negated_truth(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    return is_word(token, "not") && (is_word(next, "true") || is_word(next, "false"));
+}
+
+static bool may_have_blob(const char *text)
+{
+    return sdb__semantics_mentions(text, "blob") || sdb__semantics_mentions(text, "bytea") ||
+           sdb__semantics_mentions(text, "binary") || sdb__semantics_mentions(text, "unhex");
+}
+
+/* As in coalesce(day, NULL::TIMESTAMP), or a standard coalesce(flag, 'true') or blob || blob. */
+static bool may_have_ignored_type(const char *kind, const char *text, const char *table_text)
+{
+    const bool compares = text && highest_score(kind, text, is_comparison_token, NULL);
+
+    if (compares && highest_score(kind, text, is_cast_of_null, NULL)) return true;
+    if (compares && table_text && strstr(text, "'[") && /* coalesce(v, w) = '[1, 2]' */
+        sdb__embedding_mentions_checked_type(table_text))
+        return true;
+    if (!text || !sdb__dialect_is_standard(text, strchr(text, 0), false)) return false;
+    if (highest_score(kind, text, is_negated_truth, NULL) && /* it was printed as a digit */
+        (highest_score(kind, text, is_cast_to_text, &(bool){true}) || strstr(text, "||") ||
+         sdb__semantics_mentions(text, "concat") || sdb__semantics_mentions(text, "json")))
+        return true;
+    return (compares && highest_score(kind, text, is_boolean_in_quotes, NULL)) ||
+           ((may_have_blob(text) || may_have_blob(table_text)) &&
+            highest_score(kind, text, is_concatenation, NULL));
+}
+
+/* ---- differences of times ----------------------------------------------------------------- */
+
+static int is_given_word(const void *word, struct token token, struct token next)
+{
+    (void)next;
+    return is_word(token, word);
+}
+
+/* `stop - start > 0` compared only the years. */
+static bool may_compare_time_difference(const char *kind, const char *text, const char *table_text)
+{
+    return text && strchr(text, '-') && sdb__semantics_mentions(table_text, "time") &&
+           (sdb__semantics_mentions(table_text, "strict") ||
+            sdb__semantics_mentions(table_text, "typed")) &&
+           highest_score(kind, text, is_given_word, "-") &&
+           highest_score(kind, text, is_given_word, "0") &&
+           highest_score(kind, text, is_comparison_token, NULL);
+}
+
+/* ---- schema entries ----------------------------------------------------------------------- */
+
+/* The last version that changed a stored result, given the text of the table, which may be NULL. */
+static int version_in_table(const struct entry *entry, const char *table_text)
+{
+    const char *kind = entry->kind, *text = entry->text;
+
+    if (may_use_new_modifiers(kind, text) || may_print_vector(kind, text, table_text) ||
+        may_compare_quoted_number(kind, text) || may_generate_decimal_text(kind, text) ||
+        may_have_ignored_type(kind, text, table_text) ||
+        highest_score(kind, text, is_call_of, "any") || /* these ignored affinity and collation */
+        highest_score(kind, text, is_call_of, "some") ||
+        highest_score(kind, text, is_call_of, "all") ||
+        may_compare_time_difference(kind, text, table_text))
+        return SEMANTICS_MODIFIERS;
+    if (!table_text) return sdb__semantics_needed(kind, text);
+    if (strcmp(kind, QUERY) == 0) return 0; /* no materialized view is older than version 4 */
+    if (may_compare_typed_column(entry, table_text) &&
+        sdb__comparisons_changed(&sdb__mem_default, table_text, text == table_text ? NULL : text))
+        return SEMANTICS_COMPARISONS;
+    return sdb__semantics_before_comparisons(entry, table_text);
+}
+
+static int is_bucket_call(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    return is_call_of("time_bucket", token, next);
+}
+
+static int is_comparison_operator(const void *context, struct token token, struct token next)
+{
+    return !is_call_of("min", token, next) && !is_call_of("max", token, next) &&
+           is_comparison_token(context, token, next);
+}
+
+/* Unlike an index, a view compared the time_bucket() of a plain table as text. */
+int sdb__semantics_of_view(const char *text, const struct entry *table)
+{
+    const struct entry query = {.kind = QUERY, .text = text};
+    const bool compares_bucket =
+        !sdb__dialect_is_standard(table->text, strchr(table->text, 0), false) &&
+        highest_score(QUERY, text, is_bucket_call, NULL) &&
+        highest_score(QUERY, text, is_comparison_operator, NULL);
+
+    if (compares_bucket || (stores_expressions(table->kind, table->text) &&
+                            version_in_table(table, table->text) == SEMANTICS_MODIFIERS))
+        return SEMANTICS_MODIFIERS;
+    return version_in_table(&query, table->text);
+}
+
+/* The text of a table among the entries up to number `last`. *out stays if there is none. */
+static sdb_status find_table_text(sdb_cursor *cursor, uint32_t last, const char *name,
+                                  struct arena *arena, const char **out)
+{
+    struct entry entry;
+    sdb_slice key, value;
+    const uint32_t id = htobe32(last);
+    sdb_status status = sdb_cursor_seek(cursor, (sdb_slice){&id, sizeof id}, &key, &value);
+
+    if (status == SDB_END) status = sdb_cursor_last(cursor, &key, &value);
+    for (; status == SDB_OK; status = sdb_cursor_prev(cursor, &key, &value)) {
+        if (key.size == sizeof id && !get_u32(key.data)) break; /* the schema version */
+        sdb__arena_reset(arena);
+        TRY(sdb__entry_decode(key, value, arena, &entry));
+        if (strcmp(entry.kind, "table") != 0 || sdb__name_compare(entry.name, name) != 0) continue;
+        *out = entry.text;
+        break;
+    }
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *entry,
+                                 bool is_to_store, int *out)
+{
+    struct arena arena = {.allocator = sdb__db_allocator(db)};
+    const char *table_text = entry->text;
+    uint32_t features = 0;
+    sdb_status status = SDB_OK;
+
+    if (strcmp(entry->kind, "view") == 0) return sdb__semantics_stored_view(db, txn, entry, out);
+    *out = sdb__semantics_needed(entry->kind, entry->text);
+    if (!stores_expressions(entry->kind, entry->text)) return SDB_OK;
+    if (strcmp(entry->kind, "index") == 0) {
+        sdb_keyspace *keyspace;
+        sdb_cursor *cursor;
+
+        TRY(sdb_keyspace_open(db, SCHEMA_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace));
+        TRY(sdb_cursor_open(txn, keyspace, NULL, &cursor));
+        status = find_table_text(cursor, entry->id, entry->table, &arena, &table_text);
+        sdb_cursor_close(cursor);
+    }
+    *out = version_in_table(entry, table_text);
+    if (status == SDB_OK && is_to_store && may_compare_typed_column(entry, table_text))
+        status = sdb__db_content_features(db, &features);
+    if (features & FEATURE_SQL_TIME_KEYS && *out < SEMANTICS_COMPARISONS)
+        *out = SEMANTICS_COMPARISONS;
+    sdb__arena_done(&arena);
+    return status;
+}
+
+int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry)
+{
+    if (!stores_expressions(entry->kind, entry->text))
+        return strcmp(entry->kind, "table") == 0 ? 0
+                                                 : sdb__semantics_needed(entry->kind, entry->text);
+    return version_in_table(entry, sdb__semantics_table_text(list, entry));
+}

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * semantics_views.c: the semantics version that a maintained materialized view needs.
+ *
+ * It depends on the query and on the tables that the query may name. Those can have higher entry
+ * numbers than the view, because ALTER TABLE creates a table again when it copies the rows.
+ */
+#include <string.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/bytes.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
+#include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
+#include "sql-lite-frontend/legacy/schema/semantics.h"
+
+struct view_version {
+    const char *text;
+    bool is_named[NAME_SLOTS];
+    int version;
+};
+
+static bool is_keyword(struct token token, const char *word)
+{
+    return token.size == strlen(word) && ascii_ncasecmp(token.text, word, token.size) == 0;
+}
+
+/* Returns false unless the entry is a maintained view. A snapshot is never out of date. */
+static bool begin_view(const struct entry *entry, struct view_version *out)
+{
+    const char *at = entry->text, *end;
+    bool has_lists, is_in_query = false;
+
+    if (!at || !entry->keyspace || strcmp(entry->kind, "view") != 0) return false;
+    end = at + strlen(at);
+    has_lists = sdb__dialect_is_standard(at, end, false);
+    *out = (struct view_version){.text = at};
+    for (struct token token = next_word(&at, end), next; token.size; token = next) {
+        next = sdb__next_word_in(&at, end, has_lists);
+        if (is_in_query)
+            out->is_named[sdb__semantics_name_slot(token)] = true;
+        else if (is_keyword(token, "on") && is_keyword(next, "demand"))
+            return false;
+        is_in_query |= is_keyword(token, "as");
+    }
+    return true;
+}
+
+static void add_table(struct view_version *view, const struct entry *entry)
+{
+    if (!view->version && entry->text && strcmp(entry->kind, "table") == 0 &&
+        view->is_named[sdb__semantics_name_slot(
+            (struct token){entry->name, (uint32_t)strlen(entry->name)})])
+        view->version = sdb__semantics_of_view(view->text, entry);
+}
+
+sdb_status sdb__semantics_stored_view(sdb_db *db, sdb_txn *txn, const struct entry *entry, int *out)
+{
+    struct arena arena = {.allocator = sdb__db_allocator(db)};
+    struct view_version view;
+    sdb_keyspace *keyspace;
+    sdb_cursor *cursor;
+    sdb_slice key, value;
+    sdb_status status;
+
+    *out = 0;
+    if (!begin_view(entry, &view)) return SDB_OK;
+    TRY(sdb_keyspace_open(db, SCHEMA_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace));
+    TRY(sdb_cursor_open(txn, keyspace, NULL, &cursor));
+    for (status = sdb_cursor_last(cursor, &key, &value); status == SDB_OK;
+         status = sdb_cursor_prev(cursor, &key, &value)) {
+        struct entry other;
+
+        if (key.size == sizeof other.id && !get_u32(key.data)) break; /* the schema version */
+        sdb__arena_reset(&arena);
+        status = sdb__entry_decode(key, value, &arena, &other);
+        if (status != SDB_OK) break;
+        add_table(&view, &other);
+    }
+    sdb_cursor_close(cursor);
+    sdb__arena_done(&arena);
+    *out = view.version;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+void sdb__semantics_find_stale_views(struct schema *schema, int database)
+{
+    const struct made_list *list = &schema->made[database];
+
+    for (size_t i = 0; schema->has_materialized && i < list->count; i++) {
+        struct made *made = &list->items[i];
+        struct view_version view;
+
+        if (made->semantics >= SEMANTICS_MODIFIERS || made->data_state == INDEX_STALE ||
+            !begin_view(&made->entry, &view))
+            continue;
+        for (size_t k = 0; k < list->count; k++) add_table(&view, &list->items[k].entry);
+        if (!view.version) continue;
+        schema->stale_entries += !made_needs_migration(made);
+        made->semantics_needed = view.version;
+        made->data_state = INDEX_STALE;
+        if (made->table) made_set_table_state(made);
+    }
+}
