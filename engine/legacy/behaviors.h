@@ -24,6 +24,8 @@ enum { IN_0_3 = 1, IN_0_4_0 = 2 };
     X(LEGACY_INTEGER_DIVISION, "integer_division", IN_0_3)                                         \
     X(LEGACY_JSON_EACH_AFFINITY, "json_each_affinity", IN_0_3 | IN_0_4_0)                          \
     X(LEGACY_PARAMETER_AFFINITY, "parameter_affinity", IN_0_3 | IN_0_4_0)                          \
+    X(LEGACY_PLAIN_PARAMETERS, "plain_parameters", IN_0_4_0)                                       \
+    X(LEGACY_TEXT_BESIDE_DECIMALS, "text_beside_decimals", IN_0_4_0)                               \
     /* definitions */                                                                              \
     X(LEGACY_CTAS_CHECKED, "ctas_checked", IN_0_3)                                                 \
     X(LEGACY_CTAS_VECTOR_BLOB, "ctas_vector_blob", IN_0_3 | IN_0_4_0)                              \
@@ -31,12 +33,14 @@ enum { IN_0_3 = 1, IN_0_4_0 = 2 };
     X(LEGACY_TIME_AS_NUMBER, "time_as_number", IN_0_3 | IN_0_4_0)                                  \
     X(LEGACY_UNCHECKED_VIEWS, "unchecked_views", IN_0_3 | IN_0_4_0)                                \
     X(LEGACY_HIDDEN_SHADOW_TABLES, "hidden_shadow_tables", IN_0_3)                                 \
+    X(LEGACY_IMPLICIT_RECURSION, "implicit_recursion", IN_0_3 | IN_0_4_0)                          \
     /* execution */                                                                                \
     X(LEGACY_JOIN_ROW_ORDER, "join_row_order", IN_0_3)                                             \
     X(LEGACY_REPEATED_CALLS, "repeated_calls", IN_0_3)                                             \
     X(LEGACY_OPEN_GROUPS, "open_groups", IN_0_3)                                                   \
     X(LEGACY_RATE_OF_TEXT, "rate_of_text", IN_0_3 | IN_0_4_0)                                      \
     X(LEGACY_FEWER_WARNINGS, "fewer_warnings", IN_0_4_0)                                           \
+    X(LEGACY_STANDARD_WRITE_ORDER, "standard_write_order", IN_0_4_0)                               \
     /* files */                                                                                    \
     X(LEGACY_PARQUET_MIXED_TYPES, "parquet_mixed_types", IN_0_3)                                   \
     X(LEGACY_ARROW_INFERRED_TYPES, "arrow_inferred_types", IN_0_3)                                 \
@@ -54,7 +58,9 @@ enum { IN_0_3 = 1, IN_0_4_0 = 2 };
     X(LEGACY_UNTYPED_PARAMETERS, "untyped_parameters", IN_0_3)                                     \
     X(LEGACY_UNSCOPED_BLOCKS, "unscoped_blocks", IN_0_3)                                           \
     X(LEGACY_ASYNC_CALLBACKS, "async_callbacks", IN_0_3)                                           \
-    X(LEGACY_DRAINED_READERS, "drained_readers", IN_0_3)
+    X(LEGACY_DRAINED_READERS, "drained_readers", IN_0_3)                                           \
+    X(LEGACY_ORDERED_READS, "ordered_reads", IN_0_4_0)                                             \
+    X(LEGACY_TASK_TRANSACTIONS, "task_transactions", IN_0_4_0)
 
 #define LEGACY_ENUMERATOR(id, name, sets) id,
 enum legacy_behavior { LEGACY_BEHAVIORS(LEGACY_ENUMERATOR) LEGACY_BEHAVIOR_COUNT };

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
@@ -12,6 +13,7 @@
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/type_param.h"
+#include "sql-lite-frontend/types/stored_params.h"
 #include "sql-lite-frontend/types/type_standard.h"
 
 /*
@@ -23,6 +25,7 @@ static void warn_of_column(const struct call *call, const struct value *const *a
 {
     char message[300];
 
+    if (legacy(call->run->sql, LEGACY_FEWER_WARNINGS)) return;
     (void)snprintf(message, sizeof message, "column %.*s.%.*s %s",
                    (int)(args[1]->size < 60 ? args[1]->size : 60), (const char *)args[1]->data,
                    (int)(args[2]->size < 60 ? args[2]->size : 60), (const char *)args[2]->data,
@@ -149,6 +152,26 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
             watch_value(p, &geometry_watcher, table, column, &i->expr);
         if (p->is_standard && column && strict_is_nested(column->strict))
             sdb__type_defer_error(p, i->expr); /* as for [day - ?] */
+    }
+}
+
+void sdb__change_mark_params(struct parse *p, const struct changer *c, const struct items *values,
+                             bool are_named)
+{
+    const struct table *table = c->writer->table;
+    unsigned place = 0;
+
+    if (!p->is_standard || !p->param_types) return;
+    for (const struct item *i = values->first; i && i->expr && !i->expr->star; i = i->next) {
+        int target = ROWID;
+
+        if (are_named) target = sdb__table_column(table, i->name);
+        else if (place < c->target_count) target = c->targets[place++];
+        if (target < 0) continue;
+        const struct column *column = &table->columns[target];
+        const bool is_text = column->affinity == AFFINITY_TEXT && !strict_is_own(column->strict);
+
+        sdb__type_stored_params(p, i->expr, is_text ? STRICT_TEXT : column->strict.type);
     }
 }
 

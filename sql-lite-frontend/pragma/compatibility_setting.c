@@ -12,6 +12,8 @@ sdb_status sdb__compatibility_set(struct sdb_sql *sql, const char *name)
     TRY(sdb__legacy_parse("compatibility", name ? name : "", &set));
     if (set != sql->pragmas.legacy) sql->settings++;
     sql->pragmas.legacy = set;
+    if (legacy(sql, LEGACY_STANDARD_WRITE_ORDER))
+        (void)sdb_sql_feature(sql, SDB_FEATURE_STANDARD_ORDER, 1);
     return SDB_OK;
 }
 

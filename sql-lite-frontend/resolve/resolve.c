@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/resolve/real_digits.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 #include "sql-lite-frontend/types/type_param.h"
+#include "sql-lite-frontend/types/stored_params.h"
 #include "sql-lite-frontend/types/type_standard.h"
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core);
@@ -566,6 +567,7 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
         if (row->items.count != core->values->items.count)
             sdb__parse_fail(r->p, SDB_INVALID, core->at,
                             "all VALUES must have the same number of terms");
+        if (core->is_standard && !core->is_stored) sdb__type_passed_params(r->p, &row->items);
         sdb__resolve_items(r, &row->items, core);
         if (core->is_standard && !core->is_stored && !core->values->next)
             sdb__standard_literals(r->p, &row->items);
@@ -576,6 +578,7 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     expand_stars(r, core);
     if (r->p->status != SDB_OK) return;
     core->may_aggregate = core->may_window = true;
+    if (core->is_standard && !core->is_stored) sdb__type_passed_params(r->p, &core->result);
     sdb__resolve_items(r, &core->result, core);
     if (core->is_standard && !core->is_stored) sdb__standard_literals(r->p, &core->result);
     if (sdb__select_is_returned(r->p, core)) sdb__resolve_result_params(r, core);

@@ -6,6 +6,7 @@
 #include <sdb/locking.h>
 
 #include "index/kv/core/priority.h"
+#include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/shim_reader.h"
 
@@ -51,6 +52,7 @@ void shim_warn(void *db, const char *message)
 {
     struct warning_list *warnings = bridge_warnings(db);
 
+    if (sdb__compatibility_has(((sqlite3 *)db)->sql, LEGACY_FEWER_WARNINGS)) return;
     sqlite3_log(SQLITE_WARNING, "%s", message);
     if (!has_binding) return;
     warnings->allocator = &sdb__mem_default;

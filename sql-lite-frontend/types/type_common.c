@@ -209,7 +209,7 @@ static void unify_ordered(const struct typing *t, struct expr **const *slots, si
         struct strict common;
 
         sdb__type_promote(t, *slots[i], all);
-        if ((*slots[i])->is_standard) sdb__type_plain_param(t->p, slots[i], all);
+        if (sdb__param_is_literal(t->p, *slots[i])) sdb__type_plain_param(t->p, slots[i], all);
         if (sdb__type_relate(all, sdb__expr_type(*slots[i]), &common) == TYPES_UNRELATED) {
             if (!sdb__operand_is_lowest_bound(*slots[i]))
                 sdb__type_refuse_comparison(t, all, slots[i]);

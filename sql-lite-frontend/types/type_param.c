@@ -30,6 +30,18 @@ static struct param_type *find_param(const struct parse *p, const struct expr *x
     return &p->param_types[x->column - 1];
 }
 
+bool sdb__param_is_literal(const struct parse *p, const struct expr *x)
+{
+    const struct param_type *param = find_param(p, x);
+
+    return param && x->is_standard && !param->is_plain;
+}
+
+static struct param_type *find_literal_param(const struct parse *p, const struct expr *x)
+{
+    return sdb__param_is_literal(p, x) ? find_param(p, x) : NULL;
+}
+
 static unsigned use_bound_type(struct param_type *param)
 {
     param->plan_needs_type = true;
@@ -84,12 +96,15 @@ void sdb__type_param_storage(struct parse *p, struct expr *x)
 {
     struct param_type *param = find_param(p, x);
 
-    if (param && !use_bound_type(param)) x->value.type = (uint8_t)use_bound_storage(param);
+    if (!param || use_bound_type(param)) return;
+    /* Even a plain parameter's number must not sort after all numbers because it is text. */
+    if (sdb__param_is_literal(p, x) || is_spelled_number(sdb__param_spelled_type(p, x)))
+        x->value.type = (uint8_t)use_bound_storage(param);
 }
 
 void sdb__type_param_as_literal(struct parse *p, struct expr *x)
 {
-    struct param_type *param = find_param(p, x);
+    struct param_type *param = find_literal_param(p, x);
 
     if (!param) return;
     sdb__type_param_storage(p, x);
@@ -105,14 +120,14 @@ void sdb__type_param_as_literal(struct parse *p, struct expr *x)
 
 bool sdb__param_is_text(struct parse *p, const struct expr *x)
 {
-    struct param_type *param = find_param(p, x);
+    struct param_type *param = find_literal_param(p, x);
 
     return param && use_bound_storage_among(param, 1U << VALUE_TEXT) == VALUE_TEXT;
 }
 
 bool sdb__param_is_null(struct parse *p, const struct expr *x)
 {
-    struct param_type *param = find_param(p, x);
+    struct param_type *param = find_literal_param(p, x);
 
     if (!param || use_bound_storage_among(param, 1U << VALUE_NULL) != VALUE_NULL) return false;
     param->plan_is_incomplete |= param->is_unbound;
@@ -122,7 +137,7 @@ bool sdb__param_is_null(struct parse *p, const struct expr *x)
 void sdb__type_param_as_text(struct parse *p, struct expr *x)
 {
     const unsigned converted = 1U << VALUE_REAL | 1U << VALUE_BLOB;
-    struct param_type *param = find_param(p, x);
+    struct param_type *param = find_literal_param(p, x);
 
     if (param && use_bound_type(param))
         sdb__type_param(p, x);
@@ -182,7 +197,8 @@ enum strict_type sdb__param_spelled_type(const struct parse *p, const struct exp
 
 enum strict_type sdb__expr_spelled_type(const struct parse *p, const struct expr *x)
 {
-    return x->kind == EXPR_PARAM && !x->is_standard ? STRICT_NONE : sdb__param_spelled_type(p, x);
+    if (x->kind == EXPR_PARAM && !sdb__param_is_literal(p, x)) return STRICT_NONE;
+    return sdb__param_spelled_type(p, x);
 }
 
 void sdb__type_nested_param(struct parse *p, struct expr *x)
@@ -200,6 +216,11 @@ sdb_status sdb__param_set_nested(struct param_type *param, struct strict type)
     if (type.nested) TRY(sdb__nested_type_keep(&param->owner, type));
     param->bound.nested = type;
     return SDB_OK;
+}
+
+unsigned sdb__param_bound_type(struct parse *p, const struct expr *x)
+{
+    return given_type(p, x);
 }
 
 bool sdb__param_has_type(struct parse *p, const struct expr *x)
@@ -425,12 +446,13 @@ static bool compares_by_type(const struct parse *p, struct given given, const st
 {
     const struct strict declared = declared_type(other);
     const bool is_sure = is_certain(sdb__expr_type(other));
+    const bool is_literal = p->is_standard && !p->param_types->is_plain;
 
     if (strict_is_own(other->strict) || given_of(p, other).type.type) return true;
-    if (p->is_standard && is_given(p, other) && sdb__expr_spelled_type(p, other) &&
+    if (is_literal && is_given(p, other) && sdb__expr_spelled_type(p, other) &&
         sdb__expr_spelled_type(p, other) != STRICT_TEXT)
         return true;
-    if (p->is_standard && !is_given(p, other) && is_sure && declared.type == STRICT_TEXT &&
+    if (is_literal && !is_given(p, other) && is_sure && declared.type == STRICT_TEXT &&
         (orders || is_found_by_value(given.type, other)))
         return true;
     if (given.type.type == STRICT_DECIMAL && sdb__expr_affinity(other) >= AFFINITY_NUMERIC)

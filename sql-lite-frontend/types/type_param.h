@@ -36,10 +36,16 @@ struct param_type {
     bool plan_needs_type, plan_needs_spelling, plan_needs_places;
     bool is_unbound;           /* the plan is the first, which is made before anything is bound */
     bool plan_is_incomplete;   /* see sdb__type_defer_error */
+    bool is_plain;             /* it stands for no literal: the behavior plain_parameters */
 };
 
 /* The type that a text spells, or STRICT_TEXT. Any other value has STRICT_NONE. */
 enum strict_type sdb__spelled_type(const struct value *v);
+
+static inline bool is_spelled_number(enum strict_type spelled)
+{
+    return spelled != STRICT_BOOLEAN && strict_is_number(strict_of(spelled));
+}
 
 static inline bool param_type_has_changed(const struct param_type *param)
 {
@@ -59,6 +65,8 @@ static inline bool param_type_has_changed(const struct param_type *param)
 SDB_MUST_USE sdb_status sdb__param_set_nested(struct param_type *param, struct strict type);
 /* Gives `x` its type if it is a parameter that has one, other than a vector, or passes one on. */
 void sdb__type_param(struct parse *p, struct expr *x);
+/* Whether `x` is a parameter that stands for the literal of its value. `x` may be NULL. */
+bool sdb__param_is_literal(const struct parse *p, const struct expr *x);
 /* Lets inference see what `x` is bound to, if it is a parameter without a type. `x` may be NULL. */
 void sdb__type_param_storage(struct parse *p, struct expr *x);
 /* Gives a parameter the type of the literal that it stands for. `x` may be anything, or NULL. */
@@ -95,6 +103,8 @@ void sdb__type_param_results(const struct typing *t, struct select *core);
 void sdb__type_param_columns(struct parse *p, struct select *last);
 /* Lets an integer column take all digits of a whole DECIMAL, also of a parameter. */
 void sdb__type_assigned_integer(struct parse *p, struct expr **at);
+/* The type that the parameter `x` is bound with, as in struct bound_type. */
+unsigned sdb__param_bound_type(struct parse *p, const struct expr *x);
 /* Whether `x` is a parameter that is bound with a type, and has not been given it yet. */
 bool sdb__param_has_type(struct parse *p, const struct expr *x);
 /* Whether `x` is a parameter that is bound to a number. */

@@ -9,6 +9,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
@@ -69,6 +70,35 @@ static bool is_no_param(void *context, struct expr *x)
 /* Where text stands beside numbers. */
 enum meeting { IN_COMPOUND, IN_CHOICE, IN_ORDERING };
 
+/* Whether `x` may return bound text of another expression, or of a subquery. */
+static bool may_pass_bound_text(const struct parse *p, struct expr *x)
+{
+    if (!p->param_types || x->kind == EXPR_PARAM || certain_type(x) != STRICT_TEXT) return false;
+    return (x->kind == EXPR_COLUMN && strict_is_weak(x->strict)) ||
+           !sdb__expr_walk_deep(x, is_no_param, NULL);
+}
+
+/*
+ * In coalesce(nullif(?, ''), 0), only the value tells whether the text is an integer. If a slot has
+ * such text, all text is read as the number that it spells, and this returns true.
+ */
+static bool read_passed_numbers(struct parse *p, struct expr **const *slots, size_t count,
+                                enum meeting meeting)
+{
+    size_t first = 0;
+
+    while (first < count && !may_pass_bound_text(p, *slots[first])) first++;
+    if (first == count) return false;
+    for (size_t i = 0; i < count; i++) {
+        if (may_pass_bound_text(p, *slots[i]) || (*slots[i])->kind == EXPR_PARAM)
+            sdb__operand_convert(p, slots[i], strict_of(STRICT_REAL),
+                                 meeting == IN_ORDERING ? OPERAND_REFUSED : OPERAND_ACCEPTED);
+        else
+            sdb__expr_coerce(p, slots[i], strict_of(STRICT_INTEGER));
+    }
+    return true;
+}
+
 /*
  * Text beside numbers makes them text in a compound, and becomes a number everywhere else. A choice
  * with a parameter, such as coalesce(n, ?), is left alone unless its text is known to convert.
@@ -85,7 +115,10 @@ static struct strict unify_plain_types(struct parse *p, struct expr **const *slo
     for (size_t i = 0; i < count; i++) {
         if ((*slots[i])->kind != EXPR_PARAM) continue;
         has_param = true;
-        sdb__type_plain_param(p, slots[i], strict_of(STRICT_NONE));
+        if (sdb__param_is_literal(p, *slots[i]))
+            sdb__type_plain_param(p, slots[i], strict_of(STRICT_NONE));
+        else if (p->param_types && p->param_types->is_plain)
+            seen |= 1U << STRICT_NONE;
     }
     for (size_t i = 0; i < count; i++) is_exact = is_exact && is_exact_number(*slots[i]);
     for (size_t i = 0; i < count; i++) {
@@ -103,6 +136,11 @@ static struct strict unify_plain_types(struct parse *p, struct expr **const *slo
             return strict_of(STRICT_NONE);
     type = strict_of(is_compound && seen & text  ? STRICT_TEXT
                      : seen & 1U << STRICT_REAL ? STRICT_REAL : STRICT_INTEGER);
+    if (type.type == STRICT_INTEGER && read_passed_numbers(p, slots, count, meeting))
+        return strict_of(STRICT_NONE);
+    for (size_t i = 0; i < count && type.type == STRICT_INTEGER; i++)
+        if (is_bound_fraction(p, *slots[i]))
+            type = (struct strict){.type = STRICT_DECIMAL, .flags = DECIMAL_COMPUTED};
     for (size_t i = 0; i < count; i++) sdb__expr_coerce(p, slots[i], type);
     return type;
 }
@@ -140,8 +178,9 @@ static struct strict type_of_digits(struct parse *p, const struct expr *text)
 }
 
 /* Text literals beside booleans or decimals get that type, if all of them convert. */
-static void convert_text_branches(struct parse *p, struct expr **const *slots, size_t count)
+static void convert_text_branches(const struct typing *t, struct expr **const *slots, size_t count)
 {
+    struct parse *p = t->p;
     unsigned seen = 0;
     struct strict type;
     struct value v;
@@ -152,6 +191,7 @@ static void convert_text_branches(struct parse *p, struct expr **const *slots, s
                                                          : certain_type(*slots[i]));
     type = strict_of(seen == 1U << STRICT_BOOLEAN ? STRICT_BOOLEAN : STRICT_DECIMAL);
     if ((seen & ~(1U << STRICT_INTEGER)) != 1U << type.type) return;
+    if (type.type == STRICT_DECIMAL && legacy_has(t->legacy, LEGACY_TEXT_BESIDE_DECIMALS)) return;
     for (size_t i = 0; i < count; i++)
         if (expr_is_text_literal(*slots[i]) && !sdb__literal_converts(p, *slots[i], type, &v))
             return;
@@ -162,8 +202,9 @@ static void convert_text_branches(struct parse *p, struct expr **const *slots, s
     }
 }
 
-static void unify_branches(struct parse *p, struct expr *x)
+static void unify_branches(const struct typing *t, struct expr *x)
 {
+    struct parse *p = t->p;
     struct expr ***slots = (struct expr ***)sdb__parse_array(p, x->list.count + 1, sizeof *slots);
     unsigned position = 0;
     size_t count = 0;
@@ -172,7 +213,7 @@ static void unify_branches(struct parse *p, struct expr *x)
     for (struct item *i = x->list.first; i; i = i->next)
         if (sdb__choice_returns(x, position++)) slots[count++] = &i->expr;
     if (x->right) slots[count++] = &x->right;
-    convert_text_branches(p, slots, count);
+    convert_text_branches(t, slots, count);
     (void)unify_plain_types(p, slots, count,
                             sdb__expr_calls(x, " least greatest ") ? IN_ORDERING : IN_CHOICE);
 }
@@ -525,7 +566,7 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
         if (sdb__function_is_nested(x->function)) sdb__standard_literals(p, &x->list);
         convert_arguments(t, x);
     }
-    if (p->status == SDB_OK && sdb__expr_is_choice(x)) unify_branches(p, x);
+    if (p->status == SDB_OK && sdb__expr_is_choice(x)) unify_branches(t, x);
 }
 
 /* ---- after them --------------------------------------------------------------------------- */

@@ -26,9 +26,14 @@ static inline bool has_any_type(const struct expr *x)
 
 static inline bool spells_number(const struct parse *p, const struct expr *x)
 {
-    const enum strict_type spelled = sdb__expr_spelled_type(p, x);
+    return is_spelled_number(sdb__expr_spelled_type(p, x));
+}
 
-    return spelled != STRICT_BOOLEAN && strict_is_number(strict_of(spelled));
+/* Bound text such as '9.99', which an integer beside it must not round as it does a literal. */
+static inline bool is_bound_fraction(const struct parse *p, const struct expr *x)
+{
+    return x->kind == EXPR_PARAM && spells_number(p, x) &&
+           sdb__expr_spelled_type(p, x) != STRICT_INTEGER;
 }
 
 /* Whether `x` is an integer or a real, or is computed from a plain column that declares one. */

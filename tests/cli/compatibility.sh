@@ -17,6 +17,8 @@ run "$sdb" stat t.sdb
 like "$out" "statistic*used space*" "stat has the labels of 0.4.0"
 run "$sdb" stat --compatibility 0.3 t.sdb
 like "$out" "what*of it in use*hits in 1000*" "or those of 0.3.0"
+run "$sdb" stat --compatibility 0.4.0,stat_labels t.sdb
+like "$out" "what*of it in use*" "a tool takes one behavior"
 "$sdb" kv put t.sdb users a b
 run "$sdb" stat --compatibility 0.3 t.sdb users
 like "$out" "what*in the file*" "also for a keyspace"
@@ -42,5 +44,10 @@ run sh -c 'printf "a,v\n1,n/a\n" | "$0" :memory: "$1"' "$sdb" \
      SELECT sum(n) FROM k
      JOIN (SELECT DISTINCT a, v::INTEGER n FROM read_csv('/dev/stdin')) USING (a)"
 like "$status:$err" "1:*cannot convert 'n/a'*" "a failed query does not read its pipe again"
+
+run "$sdb" :memory: "SELECT name || ' ' || releases FROM pragma_legacy_behaviors ORDER BY name"
+# shellcheck disable=SC2016
+is "$out" "$(sed -n 's/^| `\([a-z0-9_]*\)` | \(0[0-9., ]*\) |.*/\1 \2/p' "$top/docs/upgrading.md" |
+    sed 's/, /,/' | LC_ALL=C sort)" "the manual lists each behavior with its releases"
 
 done_testing

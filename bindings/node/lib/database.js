@@ -115,7 +115,8 @@ class Database {
     connection.callbacks.logger = settings.logger;
     connection.allowsManualTransactions = settings.manualTransactions;
     connection.timeout = settings.timeout;
-    connection.readers.max = settings.readers;
+    const isOrdered = connection.legacy.has('ordered_reads') && !settings.snapshotReads;
+    connection.readers.max = isOrdered ? 0 : settings.readers;
     connection.scheduler.snapshotReads = settings.snapshotReads;
     this[CONNECTION] = connection;
     this[TRANSACTIONS] = new Transactions(connection);

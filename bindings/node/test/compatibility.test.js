@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// Programs written for release 0.3.0: what works by default, and what needs the option.
+// Programs written for earlier releases: what works by default, and what needs the option.
 'use strict';
 
 const { deepEqual, equal, rejects, throws } = require('node:assert/strict');
 const { test } = require('node:test');
+const { setTimeout: delay } = require('node:timers/promises');
 const { newPath, open, scalar } = require('./helpers');
 
 test('forEach takes an async function unless a transaction would end before it', async t => {
@@ -35,5 +36,31 @@ test('with 0.3, an Int8Array is bytes, and other floats keep their size', async 
   for (const vector of [floats, new Int8Array(floats.buffer), Float64Array.of(3, 4)]) {
     equal(scalar(db, sql, vector), 5);
     equal(await db.prepare(sql).pluck().getAsync(vector), 5);
+  }
+});
+
+test('a text column keeps the zone of a bound date', t => {
+  const db = open(t, newPath(), { dialect: 'standard' }), at = new Date(Date.UTC(2024, 0, 31));
+  db.exec('CREATE TABLE t(at TEXT)');
+  db.prepare('INSERT INTO t VALUES (?)').run(at);
+  equal(new Date(scalar(db, 'SELECT at FROM t')).getTime(), at.getTime());
+  equal(scalar(db, "SELECT at LIKE '%Z' OR at LIKE '%+00%' FROM t"), 1);
+});
+
+test('with 0.4.0, a read stays behind a write that waits for a lock', async t => {
+  const path = newPath(), holder = open(t, path);
+  holder.exec('CREATE TABLE t(n)');
+  for (const [compatibility, count] of [[undefined, 0], ['0.4.0', 2]]) {
+    const db = open(t, path, { compatibility, timeout: 60000 });
+    const insert = db.prepare('INSERT INTO t VALUES (1)');
+    const select = db.prepare('SELECT count(*) FROM t').pluck();
+    holder.exec('BEGIN IMMEDIATE');
+    const write = insert.runAsync();
+    await delay(50);
+    const read = select.getAsync();
+    await (compatibility ? delay(200) : read);
+    holder.exec('COMMIT');
+    await write;
+    equal(await read, count);
   }
 });

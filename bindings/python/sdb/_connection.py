@@ -296,7 +296,8 @@ class Connection(_native.Connection):
         if not (is_explicit_begin or (self._writers and self._writers.has_just_added(task))):
             self._note_writer()
         if task and "unscoped_blocks" not in self._legacy:
-            if is_explicit_begin or (self._scopes and (scope := self._scope()) and scope.owner):
+            if (is_explicit_begin or "task_transactions" in self._legacy
+                    or (self._scopes and (scope := self._scope()) and scope.owner)):
                 self._owner = _tasks.Owner(task)
 
     def _note_writer(self) -> None:

@@ -318,7 +318,9 @@ class Scheduler:
 
     def _open(self, job: Job) -> None:
         self.main = job.context.run(job.function, job)
-        if self._reads_max and type(self.main) is Connection:  # a subclass may change any call
+        if not self._reads_max or type(self.main) is not Connection:  # a subclass may change calls
+            return
+        if self._snapshot_reads or "ordered_reads" not in self.main._legacy:
             self.readers = Readers(self.main)
 
     def _after_call(self) -> None:

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* stored_params.c: see stored_params.h. */
+#include "sql-lite-frontend/types/stored_params.h"
+
+#include "sql-lite-frontend/expr/sql_feature.h"
+
+/* What is kept as it was bound. */
+enum { KEEPS_ZONE = 1, KEEPS_TEXT = 2 };
+
+/* Whether a call that is not yet resolved may return the argument `arg`. */
+static bool returns_argument(const struct expr *call, const struct item *arg, unsigned position)
+{
+    if (sdb__words_contain("iif if", call->name)) return position % 2 || !arg->next;
+    if (sdb__words_contain("nullif", call->name)) /* a number beside it compares as one */
+        return !position && arg->next && expr_is_text_literal(arg->next->expr);
+    return sdb__words_contain("coalesce ifnull", call->name);
+}
+
+/* `keeps` applies to `x` itself, and `branch_keeps` to the values that it chooses among. */
+static void keep_bound_values(struct parse *p, struct expr *x, unsigned keeps,
+                              unsigned branch_keeps)
+{
+    unsigned position = 0;
+
+    if (sdb__param_is_literal(p, x)) {
+        const unsigned type = keeps ? sdb__param_bound_type(p, x) : STRICT_NONE;
+
+        if (type ? type == STRICT_TIMESTAMPTZ && keeps & KEEPS_ZONE
+                 : keeps & KEEPS_TEXT && sdb__param_is_text(p, x))
+            x->is_standard = false;
+    } else if (x->kind == EXPR_CASE && x->op != OP_AND) {
+        for (const struct item *i = x->list.first; i; i = i->next)
+            if (position++ % 2) keep_bound_values(p, i->expr, branch_keeps, branch_keeps);
+        if (x->right) keep_bound_values(p, x->right, branch_keeps, branch_keeps);
+    } else if (x->kind == EXPR_CALL && x->name) {
+        for (const struct item *i = x->list.first; i; i = i->next)
+            if (returns_argument(x, i, position++))
+                keep_bound_values(p, i->expr, branch_keeps, branch_keeps);
+    }
+}
+
+void sdb__type_stored_params(struct parse *p, struct expr *x, enum strict_type type)
+{
+    if (type == STRICT_TEXT)
+        keep_bound_values(p, x, KEEPS_ZONE, KEEPS_ZONE | KEEPS_TEXT);
+    else if (type == STRICT_DECIMAL || type == STRICT_INTEGER)
+        keep_bound_values(p, x, 0, KEEPS_TEXT);
+}
+
+void sdb__type_passed_params(struct parse *p, const struct items *results)
+{
+    if (!p->param_types || !p->statement) return;
+    const unsigned kind = p->statement->kind;
+
+    if (kind != STATEMENT_INSERT && kind != STATEMENT_UPDATE) return;
+    for (const struct item *i = results->first; i; i = i->next)
+        if (sdb__param_is_literal(p, i->expr)) keep_bound_values(p, i->expr, KEEPS_ZONE, 0);
+}
