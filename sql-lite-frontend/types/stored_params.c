@@ -45,6 +45,8 @@ void sdb__type_stored_params(struct parse *p, struct expr *x, enum strict_type t
         keep_bound_values(p, x, KEEPS_ZONE, KEEPS_ZONE | KEEPS_TEXT);
     else if (type == STRICT_DECIMAL || type == STRICT_INTEGER)
         keep_bound_values(p, x, 0, KEEPS_TEXT);
+    else if (type == STRICT_NONE || type == STRICT_ANY || type == STRICT_BLOB)
+        keep_bound_values(p, x, 0, KEEPS_ZONE);
 }
 
 void sdb__type_passed_params(struct parse *p, const struct items *results)

@@ -136,6 +136,10 @@ static struct strict unify_plain_types(struct parse *p, struct expr **const *slo
             return strict_of(STRICT_NONE);
     type = strict_of(is_compound && seen & text  ? STRICT_TEXT
                      : seen & 1U << STRICT_REAL ? STRICT_REAL : STRICT_INTEGER);
+    /* A real must not round a bound number. Text would sort after all numbers, though. */
+    for (size_t i = 0; i < count && type.type == STRICT_REAL; i++)
+        if ((meeting != IN_ORDERING || !(seen & text)) && sdb__param_exceeds_real(p, *slots[i]))
+            return strict_of(STRICT_NONE);
     if (type.type == STRICT_INTEGER && read_passed_numbers(p, slots, count, meeting))
         return strict_of(STRICT_NONE);
     for (size_t i = 0; i < count && type.type == STRICT_INTEGER; i++)

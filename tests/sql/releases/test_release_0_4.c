@@ -129,6 +129,27 @@ START_TEST(an_integer_does_not_round_bound_text)
 }
 END_TEST
 
+START_TEST(a_real_does_not_round_a_long_bound_number)
+{
+    static const char *const kept[] = {LONG_DECIMAL, "9007199254740993", "0.30000000000000003"};
+    sdb_stmt *stmt = NULL;
+
+    for (size_t i = 0; i < sizeof kept / sizeof *kept; i++)
+        ck_assert_str_eq(with_bound("SELECT coalesce(?, x) FROM t", NULL, kept[i]), kept[i]);
+    ck_assert_str_eq(with_bound("SELECT typeof(coalesce(?, x)) FROM t", NULL,
+                                "0.30000000000000004"), "DOUBLE");
+    OK(sdb_stmt_prepare(sql, "SELECT coalesce(?, x) FROM t", SDB_SQL_WHOLE, &stmt, NULL));
+    for (int64_t n = 5; n > 0; n = n == 5 ? (INT64_C(1) << 53) + 1 : 0) { /* one statement */
+        OK(sdb_stmt_bind_int(stmt, 1, n));
+        OK(sdb_stmt_step(stmt));
+        ck_assert_int_eq(sdb_stmt_type(stmt, 0), n == 5 ? SDB_REAL : SDB_INTEGER);
+        ck_assert_int_eq(sdb_stmt_int(stmt, 0), n);
+        sdb_stmt_reset(stmt);
+    }
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 START_TEST(only_the_column_converts_bound_text)
 {
     if (_i) DO(AS_0_4);
@@ -213,6 +234,7 @@ int main(void)
     tcase_add_test(cases, any_text_of_the_option_is_parsed_within_its_bounds);
     tcase_add_test(cases, one_behavior_brings_no_other);
     tcase_add_loop_test(cases, an_integer_does_not_round_bound_text, 0, 2);
+    tcase_add_test(cases, a_real_does_not_round_a_long_bound_number);
     tcase_add_loop_test(cases, only_the_column_converts_bound_text, 0, 2);
     tcase_add_loop_test(cases, a_text_column_keeps_the_zone_of_a_bound_time, 0, 2);
     tcase_add_test(cases, the_option_lets_a_cte_read_itself);
