@@ -324,7 +324,8 @@ static void end(struct sdb_sql *sql)
 {
     memset(sql->txns, 0, sizeof sql->txns);
     sql->last_changer = NULL;
-    sql->defer_references = sql->is_explicit = sql->loads_dump = false;
+    sql->defer_references = sql->is_explicit = false;
+    sql->migration.dump = (struct dump_state){0};
     free_marks(sql, NULL);
     sdb__pending_undo(sql, (struct pending_mark){0});
 }

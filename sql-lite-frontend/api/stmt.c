@@ -24,7 +24,6 @@
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/plan/plan.h"
 #include "sql-lite-frontend/pragma/settings.h"
-#include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/ddl/ddl_replace.h"
 #include "sql-lite-frontend/ddl/standardize.h"
@@ -529,10 +528,7 @@ static sdb_status begin(struct sdb_stmt *s)
     }
     if (s->is_ignored && s->is_planned) return SDB_OK;
     if (statement->kind == STATEMENT_COPY) return run_copy(s);
-    if (statement->kind == STATEMENT_PRAGMA) {
-        TRY(sdb__session_set(s->sql, statement));
-        sdb__dump_note_pragma(s->sql, s->text);
-    }
+    if (statement->kind == STATEMENT_PRAGMA) TRY(sdb__session_set(s->sql, statement));
     if (statement->kind == STATEMENT_SELECT || statement->kind == STATEMENT_PRAGMA)
         return begin_reading(s);
     return statement->kind == STATEMENT_REINDEX ? sdb__migrate_reindex(s->sql, statement)

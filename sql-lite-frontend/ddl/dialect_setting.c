@@ -32,11 +32,7 @@ sdb_status sdb__dialect_set(struct sdb_sql *sql, int place, bool is_standard)
     if (sql->schema->is_standard[place] == is_standard) return SDB_OK;
     TRY(sdb__session_may_write(sql));
     TRY(sdb__database_may_write(&sql->databases[place]));
-    TRY(session_is_open(sql)
-            ? sdb__schema_set_dialect(sql->databases[place].db, sql->txns[place], is_standard)
-            : sdb__txn_try(commit_dialect, &(struct dialect_change){sql, place, is_standard}, 0));
-    /* A dump turns foreign keys off only for its own rows. */
-    if (place == DATABASE_MAIN && is_standard && sql->loads_dump)
-        sql->pragmas.has_set_references = false;
-    return SDB_OK;
+    return session_is_open(sql)
+               ? sdb__schema_set_dialect(sql->databases[place].db, sql->txns[place], is_standard)
+               : sdb__txn_try(commit_dialect, &(struct dialect_change){sql, place, is_standard}, 0);
 }

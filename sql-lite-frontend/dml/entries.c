@@ -279,7 +279,7 @@ sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t 
                     "be enforced until it is rebuilt: run REINDEX", index->name);
     TRY(sdb__entry_has(w, index, t->at, &has));
     if (has) TRY(make_key(w, index, w->row, number, &must_be_unique));
-    if (!must_be_unique || dump_has_row_of(w)) return SDB_OK;
+    if (!must_be_unique || dump_relaxes_constraints(w)) return SDB_OK;
     if (index_has_old_time_key(index))
         return sdb__old_time_key_collides(w, index, number, own, out);
     if (own.size) { /* a row that keeps its key adds no duplicate */
@@ -298,16 +298,24 @@ sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t 
     return sdb_del(txn, index->keyspace, slice(&w->entry));
 }
 
+sdb_status sdb__entry_find_equal(struct writer *w, const struct index *index, int64_t number,
+                                 sdb_slice own, bool *out_found)
+{
+    bool must_be_unique;
+
+    *out_found = false;
+    TRY(make_key(w, index, w->row, number, &must_be_unique));
+    if (!must_be_unique) return SDB_OK;
+    return index_has_old_time_key(index) ? sdb__old_time_key_find(w, index, number, own, out_found)
+                                         : find_duplicate(w, index, own, out_found);
+}
+
 static sdb_status verify_no_duplicate(struct writer *w, const struct index *index, int64_t number)
 {
-    bool must_be_unique, found = false;
     struct row_name names[2];
+    bool found;
 
-    TRY(make_key(w, index, w->row, number, &must_be_unique));
-    if (must_be_unique)
-        TRY(index_has_old_time_key(index)
-                ? sdb__old_time_key_find(w, index, number, slice(&w->key), &found)
-                : find_duplicate(w, index, slice(&w->key), &found));
+    TRY(sdb__entry_find_equal(w, index, number, slice(&w->key), &found));
     if (!found) return SDB_OK;
     TRY(sdb__row_name(writer_txn(w), w->table, slice(&w->key), &names[0]));
     TRY(sdb__row_name(writer_txn(w), w->table, slice(&w->other_key), &names[1]));

@@ -29,6 +29,8 @@ SDB_MUST_USE sdb_status sdb__matview_build_index(struct sdb_stmt *stmt, int data
 SDB_MUST_USE sdb_status sdb__matview_refill(struct sdb_stmt *stmt, const struct table *view);
 /* SDB_CORRUPT: an entry is invalid, or an index or a maintained view differs from its source. */
 SDB_MUST_USE sdb_status sdb__matview_check(const struct run *run, const struct table *view);
+/* SDB_INVALID, with the reason: CREATE would refuse the view, since its results may be wrong. */
+SDB_MUST_USE sdb_status sdb__matview_check_as_new(const struct run *run, const struct table *view);
 /* For a stale view. SDB_CORRUPT: its rows may differ from its query. SDB_INVALID: that fails. */
 SDB_MUST_USE sdb_status sdb__matview_compare(const struct run *run, const struct table *view);
 

@@ -5,12 +5,16 @@
  * The check needs no memory for rows. It sums each counter times a hash of its entry and slot,
  * which gives the same number for the input rows as for the entries that they add up to.
  */
+#include <stdio.h>
+
 #include "engine/base/bytes.h"
 #include "engine/pager/superblock.h"
+#include "engine/text/warning_list.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/dml/matview_index.h"
+#include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/plan/select/plan_select.h"
@@ -143,7 +147,7 @@ static sdb_status claim_sources(sdb_stmt *host, const struct matview_query *quer
 static bool creates_new_view(const sdb_stmt *stmt)
 {
     return stmt && stmt->parse.statement->kind == STATEMENT_CREATE_VIEW && !stmt->sql->depth &&
-           matview_refuses_wrong_results(stmt->sql);
+           matview_refuses_wrong_results(stmt->sql) && !dump_is_loading(stmt->sql);
 }
 
 /* `stmt` is NULL in a migration, which no authorizer sees. */
@@ -195,6 +199,42 @@ sdb_status sdb__matview_refill(struct sdb_stmt *stmt, const struct table *view)
     return fill_in_host(NULL, &stmt->run, view);
 }
 
+static sdb_status compute_as_new(sdb_stmt *host, const struct table *view)
+{
+    uint64_t checksum = 0;
+    struct matview_query query;
+
+    TRY(sdb__matview_query(&host->arena, host->run.schema, view, NULL, host->planner.next_source,
+                           &query));
+    if (query.advice) return FAIL(SDB_INVALID, "%s", query.advice);
+    host->run.adds_view_rows = true;
+    return encode_input(host, &query, (struct matview_encoder){
+                            .take = sdb__matview_add_to_checksum, .context = &checksum});
+}
+
+sdb_status sdb__matview_check_as_new(const struct run *run, const struct table *view)
+{
+    sdb_status status;
+    sdb_stmt *host;
+
+    if (view->materialization != MATERIALIZED_CURRENT) return SDB_OK;
+    TRY(sdb__matview_open_host(run, run->sql->schema, &host));
+    status = compute_as_new(host, view);
+    nested_free(host);
+    return status;
+}
+
+static sdb_status warn_of_wrong_results(struct sdb_stmt *stmt, const struct table *view)
+{
+    const sdb_status status = sdb__matview_check_as_new(&stmt->run, view);
+    char what[WARNING_BYTES];
+
+    if (status != SDB_INVALID) return status;
+    (void)snprintf(what, sizeof what, "its results may be wrong: %s", sdb_errmsg());
+    sdb__dump_warn_unless_quiet(stmt->sql, view->name, what);
+    return SDB_OK;
+}
+
 sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view)
 {
     const bool is_new = stmt->parse.statement->kind == STATEMENT_CREATE_VIEW;
@@ -206,6 +246,8 @@ sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view)
         !stmt->sql->pragmas.bears_mistakes)
         TRY(matview_named(sdb__matview_check_connection(stmt), view));
     TRY(fill_in_host(stmt, &stmt->run, view));
+    if (is_new && dump_is_loading(stmt->sql) && matview_refuses_wrong_results(stmt->sql))
+        TRY(warn_of_wrong_results(stmt, view));
     return is_new ? sdb__db_need_feature(database->db, FEATURE_SQL_STANDARD) : SDB_OK;
 }
 

@@ -6,8 +6,8 @@
  * As with a CHECK constraint, ignore_check_constraints turns that off, and an UPDATE is not held to
  * columns that it leaves alone. That keeps invalid rows usable after a copy from an older table.
  *
- * The dumps of SQLite and of earlier releases can hold such rows, and must load as they are. So the
- * transaction that follows a dump's first line is not checked in the tables that it creates.
+ * The dumps of SQLite and of earlier releases can hold such rows, and must load as they are.
+ * They get a warning instead (legacy/dml/dump_rows.h).
  */
 #include <stdio.h>
 
@@ -50,15 +50,19 @@ static sdb_status refuse_checked_value(struct writer *w, const struct column *co
 
 sdb_status sdb__type_checks_run(struct writer *w)
 {
-    if (sdb__dump_has_table(w->eval.run->sql, w->table)) return SDB_OK;
     for (unsigned i = 0; i < w->table->column_count; i++) {
         const struct column *column = &w->table->columns[i];
         sdb_status status;
 
         if (!w->type_checks[i] || writer_may_hold_stand_in(w, i)) continue;
         status = sdb__vector_column_check(column, &w->eval.texts, w->row[i]);
-        if (status == SDB_END) return refuse_checked_value(w, column);
-        TRY(status);
+        if (status != SDB_END)
+            TRY(status);
+        else if (dump_has_row_of(w))
+            sdb__dump_warn_unless_quiet(w->eval.run->sql, w->table->name,
+                                        "a vector column holds a value that is no such vector");
+        else
+            return refuse_checked_value(w, column);
     }
     return SDB_OK;
 }

@@ -362,7 +362,7 @@ static sdb_status look_for_other(struct writer *w, const struct trial *t, int64_
     *out_found = false;
     if (w->stays[t->at]) return SDB_OK;
     if (writer_index_state(w, t->index) != INDEX_READY ||
-        (index_has_old_time_key(t->index) && !dump_has_row_of(w)))
+        (index_has_old_time_key(t->index) && !dump_relaxes_constraints(w)))
         return sdb__entry_collides(w, t, number, own, out_found);
     TRY(sdb__entry_has(w, t->index, t->at, &has));
     if (has) TRY(sdb__entry_key(w, t->index, w->row, number, &alone));
@@ -414,12 +414,13 @@ static sdb_status try_keys(struct writer *w, int64_t number, sdb_slice own, bool
         } else if (taken) {
             TRY(sdb__writer_key(w, w->row, number, &w->key));
             TRY(note_other(w, slice(&w->key)));
-        } else if (table_has_old_time_key(w->table) && !dump_has_row_of(w)) {
+        } else if (table_has_old_time_key(w->table) && !dump_relaxes_constraints(w)) {
             TRY(sdb__old_time_key_collides(w, NULL, number, own, &found));
         }
         if (found)
             TRY(clear_way(w, t, t->index ? t->index->conflict : w->table->rowid_conflict, &taken,
                           out_upsert));
+        if (dump_has_row_of(w)) TRY(sdb__dump_warn_of_key(w, t->index, number));
     }
     return SDB_OK;
 }
@@ -651,13 +652,14 @@ sdb_status sdb__writer_enter(struct writer *w, const struct index *index, unsign
     TRY(sdb__entry_key(w, index, w->row, number, &alone));
     if (alone) {
         TRY(index_has_old_time_key(index) && writer_index_state(w, index) == INDEX_READY &&
-                    !dump_has_row_of(w) && !w->eval.run->sql->migration.keeps_duplicates
+                    !dump_relaxes_constraints(w) && !w->eval.run->sql->migration.keeps_duplicates
                 ? sdb__old_time_key_find(w, index, number, (sdb_slice){NULL, 0}, &has)
                 : is_entered(w, index, &has));
         if (has)
             return clear_way(w, &(struct trial){.index = index, .at = at}, CONFLICT_ABORT,
                              &(bool){false}, &ignored);
     }
+    if (dump_has_row_of(w)) TRY(sdb__dump_warn_of_key(w, index, number));
     TRY(sdb__writer_key(w, w->row, number, &w->key));
     return sdb__entry_put(w, index, w->row, number, slice(&w->key));
 }

@@ -237,6 +237,9 @@ SDB_MUST_USE sdb_status sdb__entry_put(struct writer *w, const struct index *ind
  */
 SDB_MUST_USE sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t number,
                                             sdb_slice own, bool *out);
+/* Whether a row but `own` equals w->row in an index that is old or has duplicates. */
+SDB_MUST_USE sdb_status sdb__entry_find_equal(struct writer *w, const struct index *index,
+                                              int64_t number, sdb_slice own, bool *out_found);
 /* A partial index may have no entry of the row, and another's with the same key. */
 SDB_MUST_USE sdb_status sdb__entry_del(struct writer *w, const struct index *index,
                                        const struct value *row, int64_t number, sdb_slice key);

@@ -20,6 +20,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/pragma/compatibility_setting.h"
@@ -65,11 +66,29 @@ static sdb_status set_switch(struct sdb_sql *sql, const struct statement *pragma
     const struct pragma *which = find_pragma(pragma->name);
     bool *at = (bool *)((char *)sql + which->number);
 
-    /* as others have it: not within a transaction, which may have broken some */
-    if (at == &sql->pragmas.references && session_is_open(sql)) return SDB_OK;
-    sql->pragmas.has_set_references |= at == &sql->pragmas.references;
     if (which->flags & PLANS && *at != is_on(pragma->expr)) sql->settings++;
     *at = is_on(pragma->expr);
+    return SDB_OK;
+}
+
+static sdb_status set_foreign_keys(struct sdb_sql *sql, const struct statement *pragma)
+{
+    /* as others have it: not within a transaction, which may have broken some */
+    if (session_is_open(sql)) return SDB_OK;
+    sql->pragmas.has_set_references = true;
+    TRY(set_switch(sql, pragma));
+    sdb__dump_note_foreign_keys(sql);
+    return SDB_OK;
+}
+
+static struct value tell_loading_dump(const struct asking *a)
+{
+    return value_int(a->sql->migration.dump.mode == DUMP_DECLARED);
+}
+
+static sdb_status set_loading_dump(struct sdb_sql *sql, const struct statement *pragma)
+{
+    sdb__dump_declare(sql, is_on(pragma->expr));
     return SDB_OK;
 }
 
@@ -198,7 +217,9 @@ static sdb_status set_dialect(struct sdb_sql *sql, const struct statement *pragm
     if (!is_standard && (!word || sdb__name_compare(word, "sqlite") != 0))
         return FAIL(SDB_INVALID, "PRAGMA dialect must be sqlite or standard");
     if (place == DATABASES_MOST || !sql->databases[place].db) return no_database(pragma);
-    return sdb__dialect_set(sql, place, is_standard);
+    TRY(sdb__dialect_set(sql, place, is_standard));
+    if (place == DATABASE_MAIN) sdb__dump_note_dialect(sql, is_standard);
+    return SDB_OK;
 }
 
 /* ---- durability --------------------------------------------------------------------------- */
@@ -478,7 +499,8 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(encoding, 0, WORD("UTF-8"))                                                                  \
     X(foreign_key_check, LISTS, .tell = NULL)                                                      \
     X(foreign_key_list, LISTS, .tell = NULL)                                                       \
-    X(foreign_keys, PLANS, SWITCH(pragmas.references))                                             \
+    X(foreign_keys, PLANS, .tell = tell_switch, .set = set_foreign_keys,                           \
+      .number = AT(pragmas.references))                                                            \
     X(fp_digits, 0, .tell = tell_digits, .set = set_digits)                                        \
     X(freelist_count, OF_DATABASE, FIGURE(FREE_PAGES))                                             \
     X(full_column_names, 0, FIXED(0))                                                              \
@@ -495,6 +517,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(journal_size_limit, OF_DATABASE | ANSWERS, FIGURE(LOG_BYTES), .set = set_maximum)            \
     X(legacy_alter_table, 0, SWITCH(renames_alone))                                                \
     X(legacy_behaviors, LISTS, .tell = NULL)                                                       \
+    X(loading_dump, WHEN_RUN, .tell = tell_loading_dump, .set = set_loading_dump)                  \
     X(locking_mode, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_locking, .set = set_locking)    \
     X(max_page_count, OF_DATABASE | ANSWERS, .tell = tell_quota, .set = set_quota)                 \
     X(mmap_size, ANSWERS, FIXED(0))                                                                \

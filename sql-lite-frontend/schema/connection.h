@@ -133,8 +133,12 @@ struct migration_state {
     bool may_restart;            /* requests are served: the statement is undone and runs again */
     bool may_assume;             /* what is planned has its stale indexes verified before it runs */
     bool keeps_duplicates;       /* an old index that is filled again keeps all its spellings */
-    bool is_dump_statement;      /* it has a form that .dump writes (legacy/dml/dump_rows.h) */
-    bool has_left_dump;          /* an earlier one of the transaction has not */
+    bool is_dump_statement;      /* its rows may be those of a dump (legacy/dml/dump_rows.h) */
+    struct dump_state {          /* until a transaction ends */
+        enum { DUMP_NONE, DUMP_POSSIBLE, DUMP_DECLARED } mode;
+        bool has_other_write;    /* one that no dump has */
+        bool names_dialect;      /* it has chosen SQLite's, as dumps of standard databases do */
+    } dump;
 };
 
 /* The settings that can change a query. Readers copy and compare its bytes (reader_profile.h). */
@@ -181,7 +185,6 @@ struct sdb_sql {
     bool has_quota;            /* one of its databases was given a `pages_most` */
     struct sql_pragmas pragmas;
     bool is_standard;          /* the dialect of the main database in `schema` */
-    bool loads_dump;           /* from the first line of a dump until a transaction ends */
     unsigned settings;         /* raised when a statement has to be planned anew */
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */
     int depth;                 /* of statements that run within others */

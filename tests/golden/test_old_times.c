@@ -295,6 +295,11 @@ START_TEST(concurrent_writers_cannot_add_two_spellings)
 }
 END_TEST
 
+static void count_dump_warning(void *count, const char *message)
+{
+    *(unsigned *)count += strstr(message, "\"t\" is loaded as part of a dump") != NULL;
+}
+
 START_TEST(a_dump_loads_rows_that_are_refused_now)
 {
     static const struct {
@@ -307,22 +312,45 @@ START_TEST(a_dump_loads_rows_that_are_refused_now)
         {"(a TIMESTAMP, b TIMESTAMP) STRICT", "CREATE UNIQUE INDEX i ON t(nullif(a, b) IS NULL);"},
         {"(a TIMESTAMP, b TIMESTAMP, same INT AS (nullif(a, b) IS NULL) UNIQUE) STRICT", ""},
         {"(a TIMESTAMP, b TIMESTAMP, CHECK (nullif(a, b) IS NOT NULL)) STRICT", ""}};
-    static const char *const forms[] = {
-        "BEGIN; CREATE TABLE t%s; INSERT INTO \"t\" VALUES(%s); INSERT INTO \"t\" VALUES(%s); %s",
-        DUMP "CREATE TABLE t%s; INSERT INTO t VALUES(%s); INSERT INTO t VALUES(%s); %s",
-        DUMP "CREATE TABLE t%s; INSERT INTO \"t\" SELECT %s UNION ALL SELECT %s; %s",
-        DUMP "CREATE TABLE t%s;\nINSERT INTO \"t\" VALUES(%s);\nINSERT INTO \"t\" VALUES(%s);\n%s"};
-    char text[600];
+    static const struct {
+        const char *head, *row;
+        bool loads;
+    } forms[] = {
+        {"BEGIN;", "INSERT INTO \"t\" VALUES", false},
+        {DUMP, "INSERT INTO \"t\" SELECT * FROM (VALUES", false},
+        {DUMP, "INSERT INTO \"t\"(a, b) VALUES", false},
+        {DUMP, "INSERT OR ABORT INTO \"t\" VALUES", false},
+        {DUMP "PRAGMA loading_dump = OFF;", "INSERT INTO \"t\" VALUES", false},
+        {DUMP "UPDATE earlier SET n = 1;", "INSERT INTO \"t\" VALUES", false},
+        {"PRAGMA foreign_keys=OFF; DELETE FROM earlier; BEGIN;", "INSERT INTO t VALUES", false},
+        {"PRAGMA foreign_keys=OFF; PRAGMA foreign_keys=ON; BEGIN;", "INSERT INTO t VALUES", false},
+        {"PRAGMA compatibility = '0.4.0';" DUMP, "INSERT INTO \"t\" VALUES", false},
+        {"BEGIN; PRAGMA loading_dump = ON;", "INSERT INTO t(a, b) VALUES", true},
+        {"PRAGMA compatibility = '0.4'; pragma \"Foreign_Keys\" ( 0 ); begin;",
+         "insert  into [t] values", true},
+        {DUMP, "INSERT INTO \"t\" VALUES", true}};
+    const size_t count = sizeof forms / sizeof *forms;
+    unsigned warnings;
+    char text[700];
 
     sql = migrated.sql;
-    for (unsigned form = 0; form < 4; form++) {
-        (void)snprintf(text, sizeof text, forms[form], cases[_i].table, TEN ".00', " TEN "'",
-                       TEN ".0', " TEN ".0'", cases[_i].index);
-        if (form == 3) break;
-        BALKS(text, "constraint failed");
-        DO("ROLLBACK");
+    DO("CREATE TABLE earlier(n)");
+    sdb_sql_on_warning(sql, count_dump_warning, &warnings);
+    for (size_t i = 0; i < count; i++) {
+        const char *close = strchr(forms[i].row, '*') ? "))" : ")";
+
+        (void)snprintf(text, sizeof text, "%s CREATE TABLE t%s; %s(%s%s; %s(%s%s; %s",
+                       forms[i].head, cases[_i].table, forms[i].row, TEN ".00', " TEN "'", close,
+                       forms[i].row, TEN ".0', " TEN ".0'", close, cases[_i].index);
+        warnings = 0;
+        if (forms[i].loads)
+            OK(sdb_sql_exec(sql, text, NULL, NULL));
+        else
+            BALKS(text, "constraint failed");
+        ck_assert_msg((warnings > 0) == forms[i].loads, "%u warnings for %s", warnings, text);
+        if (i + 1 < count) DO("ROLLBACK");
     }
-    OK(sdb_sql_exec(sql, text, NULL, NULL));
+    sdb_sql_on_warning(sql, NULL, NULL);
     GIVES("COMMIT; SELECT substr(a, 20) FROM t WHERE a = " TEN "' ORDER BY 1", ".0;.00");
     BALKS("INSERT INTO \"t\" VALUES(" TEN "', " TEN "')", "constraint failed");
     ck_assert_str_ne(sql_rows(sql, "PRAGMA integrity_check"), "ok");

@@ -172,15 +172,10 @@ int shell_databases_run(struct shell *shell, const struct args *args);
 int shell_schema_run(struct shell *shell, const struct args *args);
 int shell_recover_run(struct shell *shell, const struct args *args);
 int shell_dump_run(struct shell *shell, const struct args *args);
-/*
- * shell_vtab.c. Is this statement a dump's INSERT into sqlite_schema? If so, shell_vtab_defer takes
- * it and sets *out_size to its length.
- */
-bool shell_vtab_is_entry(const char *text);
-int shell_vtab_defer(struct shell *shell, const char *text, size_t *out_size);
-/* Creates the deferred tables: now, or if the statement `text` ends the dump. */
+/* shell_vtab.c. Takes a dump's INSERT into sqlite_schema, and sets *out_size to its length. */
+int shell_vtab_defer(struct shell *shell, const char *text, const char *end, size_t *out_size);
+/* Creates the deferred tables. */
 int shell_vtab_finish(struct shell *shell);
-int shell_vtab_before(struct shell *shell, const char *text);
 void shell_vtab_forget(struct shell *shell);
 /* shell_load.c */
 int shell_import_run(struct shell *shell, const struct args *args);

@@ -11,6 +11,7 @@
 
 #include <sdb/connection.h>
 
+#include "sql-lite-frontend/legacy/api/dump_needs.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "tools/common/bytebuf.h"
@@ -223,7 +224,7 @@ struct dumping {
     struct bytebuf select;
     const char *table;
     struct bytebuf last; /* statements that need the whole schema */
-    bool for_sqlite, is_damaged, has_keyspaces, has_autoincrement, requires_dialects;
+    bool for_sqlite, is_damaged, has_keyspaces, has_autoincrement, requires_dialects, is_declared;
     int done;
 };
 
@@ -432,6 +433,18 @@ static void print_sequence_reset(const struct dumping *d)
     (void)puts("DELETE FROM sqlite_sequence;");
 }
 
+/* Asks for the exceptions of a dump, before the first table or view that needs them. */
+static int declare_dump(struct dumping *d, const char *name)
+{
+    sdb_status status;
+
+    if (d->is_declared) return STATUS_DONE;
+    status = sdb__dump_needs_exceptions(d->shell->sql, name, &d->is_declared);
+    if (status != SDB_OK) return tool_fail_status(d->shell->tool, status);
+    if (d->is_declared) (void)puts("PRAGMA loading_dump=ON;");
+    return STATUS_DONE;
+}
+
 /* A definition, and a table's rows behind it. */
 static int dump_one(void *context, sdb_stmt *row)
 {
@@ -441,7 +454,8 @@ static int dump_one(void *context, sdb_stmt *row)
     struct bytebuf table = {0};
 
     bytebuf_add(&table, name.data, name.size);
-    if (dump_method(d, bytebuf_text(&table), row))
+    d->done = declare_dump(d, bytebuf_text(&table));
+    if (d->done || dump_method(d, bytebuf_text(&table), row))
         is_table = false;
     else if (strcmp(bytebuf_text(&table), "sqlite_sequence") == 0)
         print_sequence_reset(d);

@@ -13,6 +13,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "sql-lite-frontend/api/stmt_meaning.h"
 #include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "tools/commands/commands.h"
 #include "tools/common/tool_feature.h"
@@ -160,9 +161,9 @@ static int explain_first(struct shell *shell, const char *text, size_t size)
 }
 
 /* EXPLAIN gives a plan, which is a tree; or one value, which is JSON. */
-static bool is_plan(const sdb_stmt *stmt, const char *text)
+static bool is_plan(const sdb_stmt *stmt)
 {
-    return sdb_stmt_columns(stmt) != 1 && strncasecmp(text, "explain", 7) == 0;
+    return sdb_stmt_columns(stmt) != 1 && sdb__stmt_meaning(stmt) == MEANS_EXPLAIN;
 }
 
 /* Shows the line with the mistake, and points at it. */
@@ -246,6 +247,15 @@ static int require_language(const struct shell *shell, const char *text)
     return features_require(shell->tool, "shell:", verb, verb);
 }
 
+static int before_statement(struct shell *shell, const sdb_stmt *stmt)
+{
+    const enum stmt_meaning meaning = sdb__stmt_meaning(stmt);
+
+    if (meaning == MEANS_VACUUM) shell_changes_save(shell);
+    return shell->pending_vtabs && (meaning == MEANS_COMMIT || meaning == MEANS_PROTECT_SCHEMA)
+               ? shell_vtab_finish(shell) : STATUS_DONE;
+}
+
 int shell_sql(struct shell *shell, const char *text)
 {
     const char *all = text, *end = text + strlen(text);
@@ -259,27 +269,26 @@ int shell_sql(struct shell *shell, const char *text)
 
         text = move_to(shell->tool, text, reader_skip_comments(text));
         if (text == end) break;
-        if (shell_vtab_before(shell, text)) return STATUS_FAILED;
-        if (strncasecmp(text, "vacuum", 6) == 0) shell_changes_save(shell);
+        if (!shell->txn) shell_vtab_forget(shell);
         language = features_language(text, (size_t)(end - text));
         if (language) {
             done = run_language(shell, language, all, &text, end);
             continue;
         }
-        if (shell_vtab_is_entry(text)) {
-            if (shell_vtab_defer(shell, text, &size)) return STATUS_FAILED;
+        if (sdb__schema_insert_values(text, end)) {
+            if (shell_vtab_defer(shell, text, end, &size)) return STATUS_FAILED;
             text = move_to(shell->tool, text, text + size);
             continue;
         }
         status = sdb_stmt_prepare(shell->sql, text, (size_t)(end - text), &stmt, &size);
         if (status != SDB_OK && require_language(shell, text)) return STATUS_FAILED;
         if (status != SDB_OK) return fail_prepare(shell, status, all, text);
-        if (stmt && shell_parameters_bind(shell, stmt)) {
+        if (stmt && (before_statement(shell, stmt) || shell_parameters_bind(shell, stmt))) {
             done = STATUS_FAILED;
         } else if (stmt && shell->expert) {
             shell->expert = false;
             done = shell_expert(shell, text, size);
-        } else if (stmt && is_plan(stmt, text) && !shell->plans_as_rows &&
+        } else if (stmt && is_plan(stmt) && !shell->plans_as_rows &&
                    shell->style.mode != SHEET_JSON) {
             done = shell_plan_show(shell, stmt);
         } else if (stmt) {

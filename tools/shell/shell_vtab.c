@@ -18,6 +18,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "sql-lite-frontend/api/stmt_meaning.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
 #include "tools/common/bytebuf.h"
 #include "tools/shell/shell.h"
@@ -48,25 +49,6 @@ void shell_vtab_forget(struct shell *shell)
 
 /* ---- the INSERT into sqlite_schema -------------------------------------------------------- */
 
-/* Returns the VALUES clause of such a statement, or NULL. */
-static const char *values_of(const char *text)
-{
-    static const char *const heads[] = {
-        "INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)",
-        "INSERT INTO sqlite_master(type,name,tbl_name,rootpage,sql)"};
-
-    for (size_t i = 0; i < sizeof heads / sizeof *heads; i++)
-        if (strncasecmp(text, heads[i], strlen(heads[i])) == 0) return text + strlen(heads[i]);
-    return NULL;
-}
-
-bool shell_vtab_is_entry(const char *text)
-{
-    const char *values = values_of(text);
-
-    return values && strncasecmp(values + strspn(values, " "), "VALUES('table',", 15) == 0;
-}
-
 static char *text_of(sdb_stmt *row, unsigned column)
 {
     const sdb_slice text = sdb_stmt_text(row, column);
@@ -94,10 +76,10 @@ static int check_pending(const struct shell *shell, struct pending_vtab *table)
     return STATUS_DONE;
 }
 
-int shell_vtab_defer(struct shell *shell, const char *text, size_t *out_size)
+int shell_vtab_defer(struct shell *shell, const char *text, const char *end, size_t *out_size)
 {
     enum { NAME = 1, DEFINITION = 4 };
-    const char *values = values_of(text);
+    const char *values = sdb__schema_insert_values(text, end);
     struct pending_vtab *table = calloc(1, sizeof *table), **last = &shell->pending_vtabs;
     sdb_stmt *row = NULL;
     sdb_status status;
@@ -268,14 +250,4 @@ int shell_vtab_finish(struct shell *shell)
     }
     shell_vtab_forget(shell);
     return done;
-}
-
-int shell_vtab_before(struct shell *shell, const char *text)
-{
-    static const char *const ends[] = {"PRAGMA writable_schema=OFF", "COMMIT", "END", "RELEASE"};
-
-    if (!shell->txn) shell_vtab_forget(shell);
-    for (size_t i = 0; shell->pending_vtabs && i < sizeof ends / sizeof *ends; i++)
-        if (strncasecmp(text, ends[i], strlen(ends[i])) == 0) return shell_vtab_finish(shell);
-    return STATUS_DONE;
 }

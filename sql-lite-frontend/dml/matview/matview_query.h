@@ -27,7 +27,7 @@ struct matview_query {
 /* Whether rows are refused for which the rules of a maintained view would give a wrong result. */
 static inline bool matview_refuses_wrong_results(const struct sdb_sql *sql)
 {
-    return !sql->loads_dump && !sql->pragmas.bears_mistakes && !legacy(sql, LEGACY_UNCHECKED_VIEWS);
+    return !sql->pragmas.bears_mistakes && !legacy(sql, LEGACY_UNCHECKED_VIEWS);
 }
 
 /* Parses and splits a view. Its sources are numbered from `first_source`. `guard` may be NULL. */

@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/dml/matview/matview_query.h"
 #include "sql-lite-frontend/func/analytics/list_members.h"
+#include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/legacy/exec/migrate_request.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
@@ -51,7 +52,8 @@ void sdb__matview_check_syntax(const struct resolver *r, struct select *select)
 
 struct connection_check {
     struct parse p;
-    const struct sdb_sql *sql;
+    struct sdb_sql *sql;
+    const char *view;
 };
 
 static bool check_connection_call(void *context, struct expr *x)
@@ -65,15 +67,19 @@ static bool check_connection_call(void *context, struct expr *x)
     if (c->sql->pragmas.exact_like && !x->is_standard && sdb__name_compare(x->name, "like") == 0)
         sdb__matview_refuse(&c->p, "LIKE under PRAGMA case_sensitive_like", "");
     /* This is not among the rules for a stored view, whose tables must stay writable. */
-    if (sdb__name_compare(x->name, "time_bucket_gapfill") == 0 && !c->sql->loads_dump &&
-        !legacy(c->sql, LEGACY_UNCHECKED_VIEWS))
-        sdb__matview_refuse(&c->p, "gap filling", "");
+    if (sdb__name_compare(x->name, "time_bucket_gapfill") == 0 &&
+        !legacy(c->sql, LEGACY_UNCHECKED_VIEWS)) {
+        if (dump_is_loading(c->sql))
+            sdb__dump_warn_unless_quiet(c->sql, c->view, "a maintained view cannot fill gaps");
+        else
+            sdb__matview_refuse(&c->p, "gap filling", "");
+    }
     return c->p.status == SDB_OK;
 }
 
 sdb_status sdb__matview_check_connection(struct sdb_stmt *stmt)
 {
-    struct connection_check c = {.sql = stmt->sql};
+    struct connection_check c = {.sql = stmt->sql, .view = stmt->parse.statement->definition->name};
 
     (void)sdb__select_walk(stmt->parse.statement->definition->select, NULL, check_connection_call,
                            &c);

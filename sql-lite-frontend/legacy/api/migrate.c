@@ -487,7 +487,7 @@ sdb_status sdb__migrate_around(struct sdb_stmt *stmt, sdb_status (*write)(struct
 
     if (sql->depth || (sql->running > 1 && (sql->methods.depth || sdb__is_called_by_writer(sql))))
         return write(stmt);
-    if (sql->loads_dump) sdb__dump_note_statement(stmt);
+    if (sql->migration.dump.mode != DUMP_NONE) sdb__dump_note_statement(stmt);
     state->may_restart = true;
     state->effects = sql->effects;
     do status = write(stmt);

@@ -2,31 +2,23 @@
 /*
  * dump_rows.h: loads the rows of a text dump that an earlier release accepted and this one refuses.
  *
- * Such rows have keys that are equal only now, such as two spellings of a TIMESTAMP, or fail a
- * CHECK whose result has changed. A dump has no header, so it is known by its form:
+ * Such rows have keys that are equal only now, such as two spellings of a TIMESTAMP, fail a CHECK
+ * whose result has changed, or hold other data in a vector column. The exceptions apply to plain
+ * INSERT and CREATE INDEX, for tables that the dump's transaction has created (dump_mode.h). A key
+ * then takes a form that can hold the rows.
  *
- *     PRAGMA foreign_keys=OFF;
- *     BEGIN TRANSACTION;
- *     CREATE TABLE t(...);
- *     INSERT INTO "t" VALUES(...);   one row, without parameters
- *     CREATE UNIQUE INDEX ...;
- *
- * The exceptions apply to these last two statements, for tables that the transaction has created.
- * They end with any other write to such a table. The key then takes a form that can hold the rows.
+ * If the dump is only possible, an INSERT must also be one that dumps have: one whole row, without
+ * parameters, before the table's first CREATE INDEX. Any other write to a row table ends them.
  */
 #ifndef SDB_SQL_LEGACY_DML_DUMP_ROWS_H
 #define SDB_SQL_LEGACY_DML_DUMP_ROWS_H
 
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/dml/writer.h"
-#include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/legacy/exec/dump_mode.h"
 
-/* Sets sql->loads_dump if the PRAGMA is the first line of a dump. */
-void sdb__dump_note_pragma(struct sdb_sql *sql, const char *pragma);
-/* While that is set, notes the form of a top-level statement that is about to write. */
+/* Notes a top-level statement that is about to write, unless the dump mode is DUMP_NONE. */
 void sdb__dump_note_statement(const struct sdb_stmt *stmt);
-
-/* Whether the transaction that follows a dump's first line has created the table. */
-bool sdb__dump_has_table(const struct sdb_sql *sql, const struct table *table);
 
 /* Whether the exceptions apply to the row that is being written. */
 static inline bool dump_has_row_of(const struct writer *w)
@@ -37,8 +29,23 @@ static inline bool dump_has_row_of(const struct writer *w)
            sdb__dump_has_table(sql, w->table);
 }
 
-/* Whether the row may fail this CHECK. */
+/* The same for the exceptions that release 0.4.0 did not make: those for keys and CHECK. */
+static inline bool dump_relaxes_constraints(const struct writer *w)
+{
+    const struct sdb_sql *sql = w->eval.run->sql;
+
+    return dump_has_row_of(w) &&
+           (sql->migration.dump.mode == DUMP_DECLARED || !legacy(sql, LEGACY_CHECKED_DUMPS));
+}
+
+/* Whether the row may fail this CHECK. If so, it warns. */
 bool sdb__dump_excuses_check(const struct writer *w, const struct check *check);
+/*
+ * Warns if the row has passed the check of a unique index only as part of a dump. `index` NULL: of
+ * the primary key. It overwrites w->entry.
+ */
+SDB_MUST_USE sdb_status sdb__dump_warn_of_key(struct writer *w, const struct index *index,
+                                              int64_t number);
 /*
  * The row collides in an index, or in its own key if that is NULL. Fails with a request to restart
  * the statement (legacy/api/migrate.h) if another form of that key could hold it.

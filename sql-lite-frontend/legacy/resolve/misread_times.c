@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/types/typing.h"
@@ -87,8 +88,13 @@ static sdb_status refuse_among(struct sdb_stmt *stmt, const struct table *table,
         if (c->kind != CONSTRAINT_CHECK && column < 0) continue;
         parse_init(&p, &stmt->arena, stmt->text);
         p.end = stmt->text + stmt->size;
-        if (misreads_time(&p, stmt->sql->schema, table,
-                          column < 0 ? NULL : &table->columns[column], c->expr))
+        const bool misreads = misreads_time(&p, stmt->sql->schema, table,
+                                            column < 0 ? NULL : &table->columns[column], c->expr);
+
+        if (misreads && sdb__dump_has_table(stmt->sql, table))
+            sdb__dump_warn_unless_quiet(stmt->sql, table->name, "a CHECK constraint or generated "
+                                        "column " MISREAD_TIME_ADVICE);
+        else if (misreads)
             sdb__parse_fail(&p, SDB_INVALID, c->expr->at, "%s%s " MISREAD_TIME_ADVICE,
                             column < 0 ? "a CHECK constraint" : "generated column ",
                             column < 0 ? "" : name);
@@ -97,18 +103,25 @@ static sdb_status refuse_among(struct sdb_stmt *stmt, const struct table *table,
     return SDB_OK;
 }
 
-void sdb__misread_times_warn(struct parse *p, const struct schema *schema,
+bool sdb__misread_times_find(struct parse *p, const struct schema *schema,
                              const struct table *table)
 {
-    char message[300];
     bool misreads = false;
 
-    if (table->is_standard || table->is_view || !has_time_column(table)) return;
+    if (table->is_standard || table->is_view || !has_time_column(table)) return false;
     for (const struct check *c = table->checks; c && !misreads; c = c->next)
         misreads = misreads_time(p, schema, table, NULL, c->expr);
     for (const struct column *c = table->columns; c < table->columns + table->column_count; c++)
         misreads = misreads || (c->generated && misreads_time(p, schema, table, c, c->generated));
-    if (!misreads) return;
+    return misreads;
+}
+
+void sdb__misread_times_warn(struct parse *p, const struct schema *schema,
+                             const struct table *table)
+{
+    char message[300];
+
+    if (!sdb__misread_times_find(p, schema, table)) return;
     (void)snprintf(message, sizeof message, "a CHECK constraint or generated column of table "
                    "%.100s " MISREAD_TIME_ADVICE, table->name);
     sdb_sql_warn(schema->sql, message);
@@ -119,8 +132,8 @@ sdb_status sdb__misread_times_refuse(struct sdb_stmt *stmt, const struct definit
     struct sdb_sql *sql = stmt->sql;
     const struct table *table;
 
-    if (sql->depth || sql->loads_dump || stmt->ignores_dialect ||
-        legacy(sql, LEGACY_TIME_AS_NUMBER) || (!d->columns && !d->constraints.first))
+    if (sql->depth || stmt->ignores_dialect || legacy(sql, LEGACY_TIME_AS_NUMBER) ||
+        (!d->columns && !d->constraints.first))
         return SDB_OK;
     table = sdb__schema_table(sql->schema, d->database, d->name);
     if (!table || !has_time_column(table)) return SDB_OK;

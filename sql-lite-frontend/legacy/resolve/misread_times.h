@@ -13,10 +13,13 @@
 
 /*
  * After CREATE TABLE or ALTER TABLE has stored `d`, and the schema has been reloaded. SDB_INVALID:
- * one of the statement's own expressions misreads a time. Dumps and copies are not refused.
+ * one of the statement's own expressions misreads a time. A dump gets a warning; a copy, nothing.
  */
 SDB_MUST_USE sdb_status sdb__misread_times_refuse(struct sdb_stmt *stmt,
                                                   const struct definition *d);
+/* Whether a stored table has such a definition. Failures go to `p`. */
+bool sdb__misread_times_find(struct parse *p, const struct schema *schema,
+                             const struct table *table);
 /* Gives the warning, while an INSERT or UPDATE of `table` is planned. Failures go to `p`. */
 void sdb__misread_times_warn(struct parse *p, const struct schema *schema,
                              const struct table *table);

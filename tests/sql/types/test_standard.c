@@ -2,6 +2,7 @@
 /* test_standard.c: PRAGMA dialect = standard. The expected results are DuckDB's. */
 #include <stdio.h>
 
+#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "tests/sql/sql_memory.h"

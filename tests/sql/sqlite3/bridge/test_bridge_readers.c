@@ -315,7 +315,7 @@ END_TEST
 /* These affect only writes, or the cache, which all connections share. */
 #define UNFOLLOWED_PRAGMAS                                                                         \
     "cache_size cache_spill defer_foreign_keys legacy_alter_table max_page_count "                \
-    "read_uncommitted secure_delete synchronous"
+    "loading_dump read_uncommitted secure_delete synchronous"
 /* These describe their connection, and cannot be set. */
 #define REPORTING_PRAGMAS "collation_list data_version module_list"
 

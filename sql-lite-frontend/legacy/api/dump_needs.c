@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* dump_needs.c: see dump_needs.h. Each check returns SDB_CONSTRAINT or an error for a need. */
+#include "sql-lite-frontend/legacy/api/dump_needs.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/dml/matview.h"
+#include "sql-lite-frontend/exec/nested.h"
+#include "sql-lite-frontend/legacy/resolve/misread_times.h"
+#include "sql-lite-frontend/legacy/schema/comparisons.h"
+#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
+#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
+#include "sql-lite-frontend/schema/vector_column.h"
+
+static sdb_status check_vectors(struct sdb_sql *sql, const struct table *table,
+                                const struct column *column)
+{
+    struct sql_text text = {.allocator = sql->allocator};
+    struct arena arena = {.allocator = sql->allocator};
+    sdb_status status;
+    sdb_stmt *rows;
+
+    sdb__text_add(&text, "SELECT ");
+    sdb__text_name(&text, column->name);
+    sdb__text_add(&text, " FROM ");
+    sdb__text_place(&text, table->schema, table->name);
+    TRY(sdb__nested_prepare(sql, &text, &rows));
+    while ((status = nested_next(rows)) == SDB_OK) {
+        sdb__arena_reset(&arena);
+        status = sdb__vector_column_check(column, &arena, *stmt_value_at(rows, 0));
+        if (status == SDB_END) status = SDB_CONSTRAINT;
+        if (status != SDB_OK) break;
+    }
+    sdb__arena_done(&arena);
+    nested_free(rows);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status check_constraints(const struct run *run, const struct table *table)
+{
+    bool may_fail = table_has_old_time_key(table);
+
+    for (const struct index *i = table->indexes; i; i = i->next) {
+        if (!i->unique) continue;
+        /* Only a migration would tell whether the current keys of a stale index collide. */
+        if (i->state == INDEX_DUPLICATES || index_is_stale(i)) return SDB_CONSTRAINT;
+        may_fail |= index_has_old_time_key(i);
+    }
+    for (const struct check *c = table->checks; c && !may_fail; c = c->next)
+        may_fail = sdb__comparisons_changed_in_check(run->allocator, table->text, c->expr);
+    return may_fail ? sdb__ddl_pass_apart(run, run->sql->schema, STATEMENT_VERIFY, table) : SDB_OK;
+}
+
+/* `host` lends its memory, and has the connection's transactions. */
+static sdb_status check_table(sdb_stmt *host, const struct table *table)
+{
+    struct parse p;
+
+    if (table->is_view) {
+        if (table->materialization == MATERIALIZED_CURRENT &&
+            sdb__semantics_mentions(table->text, "time_bucket_gapfill"))
+            return SDB_CONSTRAINT;
+        return sdb__matview_check_as_new(&host->run, table);
+    }
+    parse_init(&p, &host->arena, table->text);
+    if (sdb__misread_times_find(&p, host->sql->schema, table)) return SDB_CONSTRAINT;
+    TRY(p.status);
+    for (unsigned i = 0; i < table->column_count; i++)
+        if (column_checks_vectors(&table->columns[i]))
+            TRY(check_vectors(host->sql, table, &table->columns[i]));
+    return table->spec ? SDB_OK : check_constraints(&host->run, table);
+}
+
+static sdb_status check_by_name(sdb_stmt *host, const char *name)
+{
+    const struct table *table;
+
+    TRY(sdb__session_schema(host->sql, host->run.txns));
+    TRY(sdb__schema_parse(host->sql->schema, NULL));
+    table = sdb__schema_table(host->sql->schema, DATABASE_MAIN, name);
+    return table && table->text && !table_is_virtual(table) ? check_table(host, table) : SDB_OK;
+}
+
+sdb_status sdb__dump_needs_exceptions(sdb_sql *sql, const char *name, bool *out_needs)
+{
+    static const char any[] = "SELECT 1";
+    sdb_status status;
+    sdb_stmt *host;
+
+    assert(session_is_open(sql));
+    TRY(sdb__nested_text(sql, any, strlen(any), &host));
+    memcpy(host->run.txns, sql->txns, sizeof sql->txns);
+    status = check_by_name(host, name);
+    memset(host->run.txns, 0, sizeof host->run.txns);
+    nested_free(host);
+    *out_needs = status == SDB_CONSTRAINT || status == SDB_CORRUPT || status == SDB_INVALID;
+    return *out_needs ? SDB_OK : status;
+}

@@ -1,0 +1,63 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# dump_exceptions.sh: each exception for a dump gives a warning, and a new dump states its need.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+declared='PRAGMA loading_dump=ON;'
+ten="'2024-01-31 10:00:00"
+
+# check NAME WARNING STATEMENTS: they load only as a dump, whose own dump then says so.
+check()
+{
+    rm -f a.sdb* b.sdb*
+    run "$sdb" a.sdb "BEGIN; $3; COMMIT"
+    is "$status" 1 "$1: refused outside a dump"
+    run "$sdb" a.sdb "pragma foreign_keys = no; begin; $3; COMMIT"
+    like "$status:$err" "0:*\"t\" is loaded as part of a dump*$2*" "$1: an old dump warns"
+    "$sdb" a.sdb .dump >a.sql
+    is "$(grep -c "^$declared" a.sql)" 1 "$1: a new dump states its need"
+    grep -v foreign_keys a.sql >declared.sql
+    run "$sdb" b.sdb ".read declared.sql"
+    like "$status:$err" "0:*\"t\" is loaded as part of a dump*$2*" "$1: that alone suffices"
+    is "$("$sdb" b.sdb .dump)" "$(cat a.sql)" "$1: the copy is equal"
+}
+
+check "equal keys" "two rows are equal" "CREATE TABLE t(at TIMESTAMP PRIMARY KEY) STRICT;
+    INSERT INTO t VALUES($ten.5'); INSERT INTO t VALUES($ten.50')"
+check "a changed CHECK" "fails a CHECK" "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP,
+    CHECK (nullif(a, b) IS NOT NULL)) STRICT; INSERT INTO t VALUES($ten.5', $ten.50')"
+check "a time as a number" "treats a time as a number" \
+    "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, CHECK (b - a < 3600)) STRICT"
+check "a vector" "vector column" "CREATE TABLE t(v VECTOR(3)); INSERT INTO t VALUES('hello')"
+check "gap filling" "fill gaps" "CREATE TABLE m(at TIMESTAMP) STRICT; CREATE MATERIALIZED VIEW t AS
+    SELECT time_bucket_gapfill('1h', at, $ten', $ten') AS hour, count(*) FROM m GROUP BY 1"
+
+run "$sdb" keys.sdb "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE t(a TIMESTAMP UNIQUE) STRICT;
+    INSERT INTO t VALUES($ten.5'); INSERT INTO t VALUES($ten.50'); INSERT INTO t VALUES($ten.6');
+    INSERT INTO t VALUES($ten.60'); COMMIT"
+is "$(echo "$err" | grep -c 'two rows are equal')" 2 "each row that needs an exception warns"
+
+run "$sdb" plain.sdb "PRAGMA foreign_keys=OFF; BEGIN;
+    CREATE TABLE t(a TIMESTAMP PRIMARY KEY, b TIMESTAMP, CHECK (nullif(a, b) IS NOT NULL)) STRICT;
+    CREATE TABLE e(v VECTOR(2)); INSERT INTO t VALUES($ten.5', $ten.6');
+    INSERT INTO e VALUES('[1,2]'); CREATE MATERIALIZED VIEW n AS SELECT count(*) FROM t; COMMIT"
+is "$status:$err" 0: "a dump that needs no exception gets no warning"
+is "$("$sdb" plain.sdb .dump | grep -c loading_dump)" 0 "and does not ask for one"
+
+run "$sdb" script.sdb "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE t(v VECTOR(3));
+    INSERT INTO t SELECT 'hello'"
+like "$status:$err" "1:*change the column's type*" "a statement that no dump has is checked"
+run "$sdb" dialect.sdb "PRAGMA foreign_keys=OFF; BEGIN; PRAGMA dialect=standard; COMMIT;
+    PRAGMA foreign_keys"
+is "$out" 0 "a script that changes the dialect keeps its setting of foreign keys"
+
+run "$sdb" fts.sdb "begin; pragma writable_schema = 1;
+    insert into \"sqlite_master\" ( type, name, tbl_name, rootpage, sql ) values ( 'table', 'f',
+        'f', 0, 'CREATE VIRTUAL TABLE f USING fts5(a)');
+    CREATE TABLE f_content(id INTEGER PRIMARY KEY, c0); INSERT INTO f_content VALUES(1, 'word');
+    CREATE TABLE f_config(k PRIMARY KEY, v); CREATE TABLE f_data(id, block);
+    CREATE TABLE f_idx(segid, term, pgno); CREATE TABLE f_docsize(id, sz);
+    pragma writable_schema = false; SELECT rowid FROM f('word'); commit"
+is "$status:$out" 0:1 "a virtual table of SQLite's dump loads in any spelling"
+
+done_testing
