@@ -11,6 +11,8 @@ INSERT INTO events(kind) VALUES('kind1');
 DELETE FROM mixed WHERE v IN (127, 0.5, 'text', x'0001');
 ALTER TABLE altered ADD COLUMN later DEFAULT 5;
 CREATE INDEX typed_day ON typed(day);
+UPDATE files SET data = x'01', body = body || '!' WHERE size = 16384;
+DELETE FROM files WHERE size = 4096;
 
 -- Each of these violates a stored constraint.
 INSERT INTO people(name) VALUES('ANN');

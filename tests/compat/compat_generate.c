@@ -203,7 +203,9 @@ static void write_log_records(sdb_db *db)
                                           .ttl_ms = CENTURY_MS};
     uint64_t checkpoints;
 
-    load_run(compat_keyspace(db, "lsm"), 11); /* first, because a load makes a checkpoint */
+    /* These come first, because each makes a checkpoint. */
+    compat_run_sql(db, "new_feature.sql", NULL, NULL);
+    load_run(compat_keyspace(db, "lsm"), 11);
     checkpoints = stats_of(db).checkpoints;
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         sdb_keyspace *keyspace = compat_keyspace(db, names[i]);

@@ -16,7 +16,7 @@ skip_unless()
 replays()
 {
     /usr/bin/python3 -B "$top/tests/compat/corpus/corpus.py" --only "${CORPUS_SCRIPTS:-**}" \
-        "$1" "$2" >replay.log 2>&1
+        --sdb "$sdb" "$1" "$2" >replay.log 2>&1
     is $? 0 "the $1 corpus gets the recorded answers"
     sed 's/^/# /' replay.log
 }

@@ -69,6 +69,12 @@ for archive in "$compat"/releases/*/files.tar.xz; do
     ok "$release: a dump of one keyspace is imported" \
         prints lz4.txt grep '^main entry lz4 ' reimported
 
+    [ ! -f histories.txt ] || while read -r history color; do
+        run "$sdb" restore histories.sdb "$color.sdb" --archive histories --history "$history"
+        is "$status:$("$sdb" kv get "$color.sdb" house color)" "0:$color" \
+            "$release: the history that ends with $color is restored"
+    done <histories.txt
+
     for name in *.filter; do
         ok "$release: $name gives the same answers" prints "$name.txt" "$tool" filter "$name"
     done

@@ -37,10 +37,30 @@ change_and_list()
     tool_on change "$1" && list "$1"
 }
 
+# paint DATABASE COLOR: commits with the archive `histories`, and prints the id of the new log.
+paint()
+{
+    ls histories >logs && "$sdb" kv put "$1" house color "$2" --archive histories || return
+    for log in histories/*; do
+        grep -qx "${log#*/}" logs || echo "${log#*/} $2"
+    done
+}
+
+# From 0.5.0 on: an archive in which a restore has begun a second history. histories.txt has the id
+# of each history, and its last value.
+generate_histories()
+{
+    mkdir histories && paint original.sdb red >/dev/null &&
+        "$sdb" backup original.sdb histories.sdb >/dev/null && paint original.sdb blue >/dev/null &&
+        "$sdb" restore histories.sdb branch.sdb --archive histories >/dev/null &&
+        paint original.sdb green >histories.txt && paint branch.sdb white >>histories.txt &&
+        rm original.sdb* branch.sdb* logs
+}
+
 # Writes the stored files and their expected listings.
 generate_files()
 {
-    cp "$compat"/*.sql . && mkdir archive || return
+    cp "$compat"/*.sql . && mkdir archive && generate_histories || return
     for kind in clean crashed crashed-lz4 backup filters $model_databases; do
         "$tool" generate "$kind" || return
     done
@@ -55,7 +75,7 @@ generate_files()
         grep '^main ' "$name.txt" >listing && mv listing "$name.txt" || return
     done
     grep '^main ' clean.txt | grep -v '^main storage ' >imported.txt
-    rm archived.sdb schema.sql log.sql models.sql models_log.sql
+    rm archived.sdb* schema.sql log.sql new_feature.sql models.sql models_log.sql
 }
 
 # Records what `change_and_list` prints for each database. Works on copies.

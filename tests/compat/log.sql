@@ -14,3 +14,5 @@ DROP TABLE altered;
 CREATE TABLE altered(x TEXT PRIMARY KEY, y);
 INSERT INTO altered VALUES('recreated', 1);
 CREATE INDEX audit_what ON audit(what);
+UPDATE files SET body = body || ' changed' WHERE size = 16384;
+UPDATE files SET name = 'renamed' WHERE size = 40000;

@@ -83,5 +83,22 @@ INSERT INTO posts(score, tags, author)
 INSERT INTO samples VALUES(1, [1, 2, NULL]), (2, []), (3, NULL);
 PRAGMA dialect = sqlite;
 
+-- From 0.5.0 on, with feature bit 17: an index on a materialized view, a standard column in an
+-- older table, a VIRTUAL column that failed for an old row, geometry in a STRICT table, and a list
+-- in a series.
+CREATE MATERIALIZED VIEW prices AS SELECT id, price FROM typed;
+CREATE INDEX prices_price ON prices(price);
+CREATE TABLE orders(id INTEGER PRIMARY KEY, doc TEXT);
+INSERT INTO orders VALUES(1, '{"n": 1}'), (2, 'no JSON');
+ALTER TABLE orders ADD COLUMN n AS (doc ->> 'n');
+CREATE TABLE stops(name TEXT, geom geometry) STRICT;
+INSERT INTO stops VALUES('Nord', ST_Point(1, 2));
+PRAGMA dialect = standard;
+ALTER TABLE orders ADD COLUMN total DECIMAL(8, 2) DEFAULT 9.5;
+CREATE TABLE waves(time TIMESTAMP, site TEXT, heights INT[], PRIMARY KEY(site, time))
+    ENGINE = SERIES;
+INSERT INTO waves VALUES('2024-01-31 10:00:00', 'pier', [1, 2]);
+PRAGMA dialect = sqlite;
+
 -- Moves the new rows of column and series tables into their compact formats.
 VACUUM;

@@ -16,7 +16,12 @@ REFRESH MATERIALIZED VIEW typed_count;
 PRAGMA dialect = standard;
 INSERT INTO posts(score, tags) VALUES(3.75, ['new']) RETURNING id;
 UPDATE samples SET points = [7] WHERE id = 2;
+INSERT INTO waves VALUES('2024-01-31 11:00:00', 'pier', [3]);
 PRAGMA dialect = sqlite;
+UPDATE typed SET price = '20.00' WHERE id = 2;
+DELETE FROM orders WHERE id = 2;
+INSERT INTO orders(doc, total) VALUES('{"n": 3}', 1.005);
+INSERT INTO stops VALUES('Sud', ST_Point(3, 4));
 
 -- Each of these violates a stored constraint.
 INSERT INTO typed(id, clock) VALUES(9, 'never');

@@ -33,3 +33,7 @@ SELECT * FROM typed_count;
 SELECT * FROM posts ORDER BY id;
 SELECT * FROM halves ORDER BY id;
 SELECT * FROM samples ORDER BY id;
+SELECT id FROM prices WHERE price > 5 ORDER BY price;
+SELECT id, iif(id = 2, NULL, n), total, total * 3 FROM orders ORDER BY id;
+SELECT name, ST_AsText(geom) FROM stops ORDER BY name;
+SELECT * FROM waves ORDER BY time;

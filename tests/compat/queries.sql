@@ -28,3 +28,5 @@ SELECT rowid FROM mixed INDEXED BY mixed_v WHERE v > -1e30 ORDER BY v;
 SELECT id FROM events INDEXED BY events_kind WHERE kind = 'kind1' ORDER BY id;
 SELECT * FROM codes ORDER BY code;
 SELECT code FROM codes WHERE label = 'Peru';
+SELECT * FROM files ORDER BY name;
+SELECT i FROM typed WHERE date(day, 'end of month') = '2024-02-29';

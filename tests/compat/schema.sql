@@ -64,3 +64,10 @@ ALTER TABLE altered DROP COLUMN b;
 ALTER TABLE altered RENAME COLUMN c TO renamed;
 ALTER TABLE altered ADD COLUMN added DEFAULT 'default';
 ANALYZE;
+
+-- From 0.5.0 on, values of 4 KiB or more are in chunks. The LSM table has a key that is no rowid.
+CREATE TABLE files(name TEXT PRIMARY KEY, body TEXT, data BLOB, size INT)
+    WITHOUT ROWID, ENGINE = LSM;
+INSERT INTO files
+    SELECT 'file' || value, printf('%.*c', value, 't') || 'end', zeroblob(value), value
+    FROM json_each('[4092, 4096, 16384, 40000]');

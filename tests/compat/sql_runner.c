@@ -2,15 +2,16 @@
 /*
  * sql_runner.c: runs the SQL of the corpus on corpus.sdb, and prints what each statement answers.
  *
- * It is also compiled against earlier releases, so it may use only what 0.3.0 has. The count of
+ * It is also compiled against earlier releases, so it may use only what 0.4.0 has. The count of
  * visited rows is its only use of an internal header.
  *
  * The first character of an input line is a command, and the rest is its argument:
  *     n  iINTEGER  rREAL  tTEXT  bHEX   set the next parameter of the next statement
+ *     pTYPE=TEXT                        the same, for a value of a named type
  *     sSQL                              run a statement
  *     z                                 roll back the open transaction, if there is one
  * A statement prints a line "C" with its columns, a line "R" for each row, and then either
- * "D VISITED CHANGES" or "E STATUS MESSAGE".
+ * "D VISITED CHANGES BYTES_READ" or "E STATUS MESSAGE".
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,7 +20,7 @@
 
 #include "sql-lite-frontend/api/session.h"
 
-enum { MAX_PARAMETERS = 16 };
+enum { MAX_PARAMETERS = 1000 };
 
 static char *parameters[MAX_PARAMETERS];
 static unsigned parameter_count;
@@ -96,6 +97,14 @@ static sdb_status bind_hex(sdb_stmt *stmt, unsigned number, char *hex)
     return sdb_stmt_bind_blob(stmt, number, hex, size);
 }
 
+static sdb_status bind_typed(sdb_stmt *stmt, unsigned number, char *text)
+{
+    const char *type = strsep(&text, "=");
+
+    require(text, "bind a type without a value");
+    return sdb_stmt_bind_typed(stmt, number, type, text, strlen(text));
+}
+
 static sdb_status bind_parameter(sdb_stmt *stmt, unsigned number, char *line)
 {
     char *value = line + 1;
@@ -105,6 +114,7 @@ static sdb_status bind_parameter(sdb_stmt *stmt, unsigned number, char *line)
     case 'r': return sdb_stmt_bind_real(stmt, number, strtod(value, NULL));
     case 't': return sdb_stmt_bind_text(stmt, number, value, strlen(value));
     case 'b': return bind_hex(stmt, number, value);
+    case 'p': return bind_typed(stmt, number, value);
     default: return sdb_stmt_bind_null(stmt, number);
     }
 }
@@ -131,8 +141,17 @@ static sdb_status print_result(sdb_stmt *stmt)
     return status;
 }
 
-static void run_statement(sdb_sql *sql, const char *text)
+static uint64_t bytes_read(sdb_db *db)
 {
+    sdb_stats stats = {.size = sizeof stats};
+
+    require(sdb_stat(db, &stats) == SDB_OK, "read the statistics");
+    return stats.bytes_read;
+}
+
+static void run_statement(sdb_db *db, sdb_sql *sql, const char *text)
+{
+    const uint64_t bytes = bytes_read(db);
     const int64_t changes = sdb_sql_total_changes(sql);
     sdb_stmt *stmt = NULL;
     sdb_status status = sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, NULL);
@@ -140,8 +159,8 @@ static void run_statement(sdb_sql *sql, const char *text)
     require(status != SDB_OK || stmt, "run an empty statement");
     if (status == SDB_OK) status = print_result(stmt);
     if (status == SDB_END) {
-        printf("D %" PRIu64 " %" PRId64 "\n", stmt->run.rows_read,
-               sdb_sql_total_changes(sql) - changes);
+        printf("D %" PRIu64 " %" PRId64 " %" PRIu64 "\n", stmt->run.rows_read,
+               sdb_sql_total_changes(sql) - changes, bytes_read(db) - bytes);
     } else {
         printf("E %s ", sdb_status_name(status));
         print_escaped(sdb_errmsg(), strlen(sdb_errmsg()));
@@ -152,15 +171,15 @@ static void run_statement(sdb_sql *sql, const char *text)
     require(fflush(stdout) == 0, "write"); /* shows which statement a crash belongs to */
 }
 
-static void run_line(sdb_sql *sql, const char *line)
+static void run_line(sdb_db *db, sdb_sql *sql, const char *line)
 {
     if (*line == 's') {
-        run_statement(sql, line + 1);
+        run_statement(db, sql, line + 1);
     } else if (*line == 'z') {
         if (sdb_sql_txn(sql)) require(sdb_sql_exec(sql, "ROLLBACK", NULL, NULL) == SDB_OK, "undo");
     } else {
-        require(*line && strchr("nirtb", *line), "run an unknown command");
-        require(parameter_count < MAX_PARAMETERS, "set more than 16 parameters");
+        require(*line && strchr("nirtbp", *line), "run an unknown command");
+        require(parameter_count < MAX_PARAMETERS, "set more than 1000 parameters");
         parameters[parameter_count] = strdup(line);
         require(parameters[parameter_count++], "copy a parameter");
     }
@@ -182,7 +201,7 @@ int main(int argc, char **argv)
     if (argc > 1) require(sdb_sql_exec(sql, argv[1], NULL, NULL) == SDB_OK, "set up");
     while (getline(&line, &capacity, stdin) > 0) {
         line[strcspn(line, "\n")] = 0;
-        run_line(sql, line);
+        run_line(db, sql, line);
     }
     free(line);
     sdb_sql_close(sql);

@@ -9,7 +9,7 @@ from comparison import Difference
 
 WRONG_RESULT, ERROR, NEEDS_SETTING = "was a wrong result", "was an error", "needs the setting"
 REASONS = {"differences.txt": [WRONG_RESULT, ERROR], "contradictions.txt": [NEEDS_SETTING]}
-HEADING = re.compile(r"(sql|python|node) (\d+\.\d+\.\d+), (\d{1,9}) steps?: (.*)")
+HEADING = re.compile(r"(sql|sqlite3|python|node) (\d+\.\d+\.\d+), (\d{1,9}) steps?: (.*)")
 PATTERN = re.compile(r"(?:[^{}\s]|\{[^{}\s]*\})+")
 
 

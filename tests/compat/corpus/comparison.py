@@ -7,6 +7,8 @@ from recording import Answer, Case, Script, Step
 
 # A plan may visit twice the rows and these, before it counts as worse. An index saves about 300.
 SPARE_ROWS = 50
+# The same for bytes, which are read in pages of 8 KiB and partly ahead of their use.
+SPARE_BYTES = 256 << 10
 
 
 @dataclass
@@ -16,8 +18,9 @@ class Difference:
     number: int  # of the step in its case
     steps: list[Step]  # with the recorded answers
     answer: Answer
-    # With the defaults, the step keeps an error or a plan that came after this release.
+    # With the defaults, the next release has changed the step's answer or its plan already.
     is_inherited: bool = False
+    setting: str = ""  # the value of `compatibility` in the replay
 
     @property
     def recorded(self) -> Answer:
@@ -29,7 +32,8 @@ class Difference:
 
     def __str__(self) -> str:
         return "\n".join([
-            self.case + (" visits more rows" if self.is_only_slower else ""),
+            self.case + (" reads more" if self.is_only_slower else "")
+            + (f", with compatibility={self.setting}" if self.setting else ""),
             *(f"    {step}".replace("\n", "\n    ") for step in self.steps[:self.number + 1]),
             f"  {self.release}: {self.recorded}", f"  now:   {self.answer}"])
 
@@ -39,7 +43,15 @@ def is_same(recorded: Answer, answer: Answer) -> bool:
 
 
 def matches(recorded: Answer, answer: Answer) -> bool:
-    return is_same(recorded, answer) and answer.visited <= 2 * recorded.visited + SPARE_ROWS
+    reads_more = (recorded.bytes_read is not None
+                  and (answer.bytes_read or 0) > 2 * recorded.bytes_read + SPARE_BYTES)
+    visits_more = answer.visited > 2 * recorded.visited + SPARE_ROWS
+    return is_same(recorded, answer) and not reads_more and not visits_more
+
+
+def has_same_steps(one: Case, other: Case) -> bool:
+    return ([(step.text, list(step.parameters)) for step in one.steps]
+            == [(step.text, list(step.parameters)) for step in other.steps])
 
 
 def cases_of(scripts: Iterable[Script]) -> dict[str, Case]:
@@ -85,8 +97,19 @@ def differences(release: str, recorded: list[Script], replayed: list[Script],
     earlier_cases, replayed_cases = cases_of(earlier_scripts), cases_of(replayed)
     for name, case in cases_of(recorded).items():
         old = earlier_cases.get(name)
-        if old and list(map(str, old.steps)) == list(map(str, case.steps)):
+        if old and has_same_steps(old, case):
             yield from compare_with_both((earlier_release, release), old, case,
                                          replayed_cases[name])
         else:
             yield from compare(release, case, replayed_cases[name])
+
+
+def mark_inherited(found: Iterable[Difference], later: list[Script]) -> None:
+    """Marks the differences in which the next release differs too. Its own recording then decides
+    what the answer must be."""
+    later_cases = cases_of(later)
+    for difference in found:
+        case = later_cases.get(difference.case)
+        if case and has_same_steps(case, Case(difference.case, difference.steps)):
+            difference.is_inherited = not matches(difference.recorded,
+                                                  case.steps[difference.number].answer)

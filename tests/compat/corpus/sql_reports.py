@@ -81,13 +81,15 @@ def shop(kind: str) -> list[str]:
            "CREATE INDEX orders_placed ON orders(placed)"] if key else ["VACUUM"])]
 
 
+def reports(kind: str) -> Script:
+    rng = random.Random(f"{SEED} reports {kind}")
+    script = Script(f"report/{kind}")
+    script.add("setup", shop(kind))
+    for number in range(QUERIES_PER_KIND):
+        name = rng.choice(list(SHAPES))
+        script.add(f"{name}/{number}", [expand(SHAPES[name], rng)], name in ("update", "delete"))
+    return script
+
+
 def scripts() -> Iterator[Script]:
-    for kind in OPTIONS:
-        rng = random.Random(f"{SEED} reports {kind}")
-        script = Script(f"report/{kind}")
-        script.add("setup", shop(kind))
-        for number in range(QUERIES_PER_KIND):
-            name = rng.choice(list(SHAPES))
-            script.add(f"{name}/{number}", [expand(SHAPES[name], rng)],
-                       name in ("update", "delete"))
-        yield script
+    yield from map(reports, OPTIONS)

@@ -3,6 +3,7 @@
 from recording import Parameter, Step
 
 SEED = 20240131
+STANDARD = "PRAGMA dialect = standard"
 UUID = "00000000-0000-4000-8000-000000000003"
 
 # name: type, and the value in row i. Each family of values is also in columns of other types.

@@ -6,7 +6,7 @@ import unittest
 import allowed
 import comparison
 from recording import Answer, Case, Script, Step
-from runners import defines_order
+from runners import defines_order, read_driver_answer
 
 ONE, TWO, FAILS = Answer("1"), Answer("2"), Answer("INVALID", "INVALID no")
 LIST = "sql 0.3.0, 1 step: {}\n  Why.\n    s/{{a,b}}\n"
@@ -43,6 +43,29 @@ class Rules(unittest.TestCase):
         self.assertEqual(differing(search, scan, scan), ["0.3.0"])
         self.assertEqual(differing(scan, search, scan), ["0.4.0"])
         self.assertEqual(differing(scan, scan, search), [])
+
+    def test_only_a_contradiction_of_two_releases_needs_the_setting(self):
+        for later, expected in [(TWO, 0), (ONE, 1)]:
+            entries = allowed.parse(LIST.format("needs the setting"), "contradictions.txt")
+            found = list(comparison.differences("0.3.0", answered(ONE), answered(TWO)))
+            comparison.mark_inherited(found, answered(later))
+            self.assertEqual(len(allowed.unlisted(entries, found)), expected)
+
+    def test_a_large_growth_of_bytes_read_differs(self):
+        few, more, many = (Answer("1", bytes_read=size) for size in (100_000, 400_000, 4_000_000))
+        self.assertTrue(comparison.matches(few, more))
+        self.assertTrue(comparison.matches(many, few))
+        self.assertTrue(comparison.matches(ONE, many))
+        self.assertFalse(comparison.matches(few, many))
+        self.assertEqual(unlisted("was a wrong result", few, many), (1, 2))
+
+    def test_the_drop_in_library_keeps_codes_and_the_messages_of_constraints(self):
+        def value(code, message):
+            return read_driver_answer(f"code\t{code}\nmessage\t{message}\nrows\tt 1").value
+
+        self.assertEqual(value(1, "no such table"), value(1, "unknown table"))
+        self.assertNotEqual(value(1, "busy"), value(5, "busy"))
+        self.assertNotEqual(value(19, "constraint failed: a"), value(19, "constraint failed: b"))
 
     def test_a_reason_must_fit(self):
         self.assertEqual(unlisted("was a wrong result", ONE, TWO), (0, 0))
