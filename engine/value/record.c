@@ -283,3 +283,51 @@ bool sdb__records_get(const sdb_slice *records, unsigned rows, const uint16_t *w
         if (!get(records[k].data, records[k].size, wanted, count, missing, out, k)) return false;
     return true;
 }
+
+/* Moves *at past a column's size field, if it has one. A wanted reference is SDB_END. */
+static sdb_status outline_data_size(const struct record_reader *reader, uint8_t kind,
+                                    bool is_wanted, uint64_t *at, size_t *out_size)
+{
+    sdb_slice piece;
+    size_t head;
+
+    *out_size = sizes[kind];
+    if (sizes[kind] == LONG) {
+        if (*at >= reader->size) return SDB_END;
+        TRY(reader->read(reader->context, *at, &piece));
+        *out_size = data_size(kind, piece.data, (const uint8_t *)piece.data + piece.size, &head);
+        if (*out_size == SIZE_MAX || (!*out_size && is_wanted)) return SDB_END;
+        if (!*out_size) *out_size = REFERENCE_BYTES;
+        *at += head;
+    }
+    return *at + *out_size > reader->size ? SDB_END : SDB_OK;
+}
+
+sdb_status sdb__record_outline(const struct record_reader *reader, const struct record_columns *c,
+                               unsigned *out_found)
+{
+    uint8_t kinds[RECORD_PIECE_MIN];
+    uint64_t columns, at;
+    unsigned next = 0;
+    sdb_slice piece;
+    size_t head, size;
+
+    TRY(reader->read(reader->context, 0, &piece));
+    head = sdb__varint_get(piece.data, (const uint8_t *)piece.data + piece.size, &columns);
+    if (!head || columns > piece.size - head || columns > sizeof kinds) return SDB_END;
+    memcpy(kinds, (const uint8_t *)piece.data + head, (size_t)columns);
+    at = head + columns;
+    for (size_t i = 0; i < columns; i++, at += size) {
+        const bool is_wanted = next < c->count && c->wanted[next] == i;
+
+        TRY(outline_data_size(reader, kinds[i], is_wanted, &at, &size));
+        if (!is_wanted) continue;
+        if (kinds[i] <= KIND_REAL && size) TRY(reader->read(reader->context, at, &piece));
+        *c->out[next] = get_value(kinds[i], piece.data, size);
+        if (kinds[i] > KIND_REAL) c->out[next]->i = (int64_t)at;
+        next++;
+    }
+    *out_found = next;
+    for (; c->missing && next < c->count; next++) *c->out[next] = c->missing[c->wanted[next]];
+    return at == reader->size ? SDB_OK : SDB_END;
+}

@@ -65,4 +65,27 @@ bool sdb__record_get_stored(sdb_slice record, const struct record_columns *colum
 SDB_MUST_USE sdb_status sdb__record_put_stored(const sdb_allocator *a, struct buffer *to,
                                                const struct value *values, unsigned count);
 
+/* ---- outlines ----------------------------------------------------------------------------- */
+
+/*
+ * Reads a record of `size` bytes piece by piece. `read` sets *out to bytes from `offset`: at least
+ * RECORD_PIECE_MIN at offset 0 and VARINT_MAX elsewhere, if there are so many. They stay valid
+ * until its next call.
+ */
+enum { RECORD_PIECE_MIN = 4096 };
+struct record_reader {
+    sdb_status (*read)(void *context, uint64_t offset, sdb_slice *out);
+    void *context;
+    uint64_t size;
+};
+
+/*
+ * Like sdb__record_get, but text and blobs have their offset in `i` instead of their data. That
+ * holds for the first *out_found wanted columns; the others get their `missing`, unless it is NULL.
+ * SDB_END: the sizes do not add up to the record's, or a wanted column is a reference.
+ */
+SDB_MUST_USE sdb_status sdb__record_outline(const struct record_reader *reader,
+                                            const struct record_columns *columns,
+                                            unsigned *out_found);
+
 #endif

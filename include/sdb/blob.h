@@ -12,7 +12,8 @@
  *   - A large value is stored in chunks, and a read or write costs only the chunks that it touches.
  *     Outside a transaction, its handle holds a snapshot, and keeps the written chunks in memory
  *     until they are stored. In a transaction, it stores full chunks as it goes.
- *   - A large row from release 0.4.0 or earlier is read whole, and its first write converts it.
+ *   - A large value that is stored in its row, as by release 0.4.0, is read in parts too. The first
+ *     write reads all of it, and rewrites the row.
  *   - What is written is *stored* when the handle is closed or reopened, and before its connection
  *     begins a statement, except for queries of other tables and, within a transaction, plain
  *     changes of those. It goes into the open transaction, or is a commit of its own. If that

@@ -97,7 +97,7 @@ sdb_status sdb__blob_row_find(struct sdb_sql *sql, sdb_txn *const *txns,
     TRY(sdb__session_schema(sql, txns));
     TRY(find_blob_column(sql, place, writes, row));
     put_row_number(row->key, place->rowid);
-    return sdb__blob_row_read(row, txns[row->stored.table->database]);
+    return SDB_OK;
 }
 
 sdb_status sdb__blob_row_announce(struct sdb_sql *sql, struct blob_row *row)

@@ -6,13 +6,13 @@
 #include "sql-lite-frontend/exec/blob_value.h"
 
 /*
- * Reads the row through the connection's transactions `txns`. SDB_NOTFOUND: there is none.
- * SDB_INVALID, SDB_READONLY: the value cannot be opened, or not for writing.
+ * Finds the table and the column in the connection's transactions `txns`, and sets the row's key.
+ * SDB_INVALID, SDB_READONLY: the column cannot be opened, or not for writing.
  */
 SDB_MUST_USE sdb_status sdb__blob_row_find(struct sdb_sql *sql, sdb_txn *const *txns,
                                            const struct blob_place *place, bool writes,
                                            struct blob_row *row);
-/* Reads a row that was found again, in another transaction of its database. */
+/* Reads a row that was found. SDB_NOTFOUND: there is none. SDB_INVALID: no text or blob. */
 SDB_MUST_USE sdb_status sdb__blob_row_read(struct blob_row *row, sdb_txn *txn);
 /* Calls the pre-update hook, with all values of the row. */
 SDB_MUST_USE sdb_status sdb__blob_row_announce(struct sdb_sql *sql, struct blob_row *row);

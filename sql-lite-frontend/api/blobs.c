@@ -44,11 +44,17 @@ static sdb_status keep_name(struct sdb_blob *b, const char *name, const char **o
     return *out ? SDB_OK : SDB_NOMEM;
 }
 
-static sdb_status find_row(struct sdb_blob *b, sdb_txn *const *txns, struct blob_row *row)
+static sdb_status find_blob_place(struct sdb_blob *b, sdb_txn *const *txns, struct blob_row *row)
 {
     const bool writes = b->writes || (b->value && b->value->is_dirty);
 
     return sdb__blob_row_find(b->sql, txns, &b->place, writes, row);
+}
+
+static sdb_status find_row(struct sdb_blob *b, sdb_txn *const *txns, struct blob_row *row)
+{
+    TRY(find_blob_place(b, txns, row));
+    return sdb__blob_row_read(row, txns[row->stored.table->database]);
 }
 
 /* If the value has changed or cannot be opened any more, its handles expire with SDB_CONFLICT. */
@@ -57,6 +63,7 @@ static sdb_status confirm_row(struct sdb_blob *b, sdb_txn *const *txns, struct b
     const sdb_status status = find_row(b, txns, row);
 
     if (status != SDB_OK && status != SDB_NOTFOUND && status != SDB_INVALID) return status;
+    if (status == SDB_OK) TRY(sdb__blob_value_end_lazy(b->value));
     if (status == SDB_OK && sdb__blob_value_matches(b->value, row)) return SDB_OK;
     sdb__blob_expire(b);
     return FAIL(SDB_CONFLICT, "row %lld of table \"%s\", or the table itself, changed while a blob "
@@ -75,14 +82,50 @@ static sdb_status attach_again(struct sdb_blob *b, sdb_txn *const *txns, struct 
     return SDB_OK;
 }
 
+static bool has_same_place(const struct sdb_blob *other, const struct sdb_blob *b,
+                           const struct blob_row *row)
+{
+    return other->value && other->value->rows == row->stored.table->keyspace &&
+           other->place.rowid == b->place.rowid &&
+           sdb__name_compare(other->place.column, b->place.column) == 0;
+}
+
+/* Gives a handle a lazy value, which it may share. SDB_END: the row has to be read whole. */
+static sdb_status open_lazy_value(struct sdb_blob *b, sdb_txn *txn, const struct blob_row *row)
+{
+    struct large_value seen;
+    sdb_slice ignored;
+    const sdb_status status = sdb__get_part(txn, row->stored.table->keyspace,
+                                            (sdb_slice){row->key, sizeof row->key}, 0, 0, &ignored,
+                                            &seen);
+
+    if (status != SDB_NOTFOUND) TRY(status);
+    if (status != SDB_OK || seen.size < LARGE_ROW_MIN) return SDB_END;
+    for (const struct sdb_blob *other = b->sql->blobs; other; other = other->next) {
+        if (!has_same_place(other, b, row)) continue;
+        if (!other->value->lazy.txn || !large_values_equal(other->value->lazy.stored, seen))
+            return SDB_END;
+        b->value = other->value;
+        return SDB_OK;
+    }
+    return sdb__blob_value_new_lazy(b->sql->allocator, row, seen, &b->value);
+}
+
 static sdb_status open_value(struct sdb_blob *b, sdb_txn *const *txns, struct blob_row *row)
 {
-    TRY(find_row(b, txns, row));
+    sdb_status status;
+
+    TRY(find_blob_place(b, txns, row));
     if (!b->place.database) TRY(keep_name(b, row->stored.table->schema, &b->place.database));
-    for (const struct sdb_blob *other = b->sql->blobs; other && !b->value; other = other->next)
-        if (other->value && sdb__blob_value_matches(other->value, row) &&
-            sdb__name_compare(other->place.column, b->place.column) == 0)
-            b->value = other->value;
+    status = open_lazy_value(b, txns[row->stored.table->database], row);
+    if (status == SDB_OK) b->value->handles++;
+    if (status != SDB_END) return status;
+    TRY(sdb__blob_row_read(row, txns[row->stored.table->database]));
+    for (const struct sdb_blob *other = b->sql->blobs; other && !b->value; other = other->next) {
+        if (!has_same_place(other, b, row)) continue;
+        TRY(sdb__blob_value_end_lazy(other->value));
+        if (sdb__blob_value_matches(other->value, row)) b->value = other->value;
+    }
     if (!b->value) TRY(sdb__blob_value_new(b->sql->allocator, row, &b->value));
     b->value->handles++;
     return sdb__blob_value_attach(b->value, row);
@@ -120,7 +163,8 @@ static sdb_status end_loan(struct sdb_blob *b, sdb_status status)
 
 static bool lacks_source(const struct sdb_blob *b)
 {
-    return b->value && !b->value->is_resident && !b->value->source.txn && !b->value->is_doubted;
+    return b->value && !b->value->is_resident && !b->value->source.txn &&
+           !b->value->lazy.txn && !b->value->is_doubted;
 }
 
 /* Follows a commit. If this fails, the next read tries again, and reports the error. */
@@ -223,6 +267,9 @@ sdb_status sdb__blobs_before(const struct sdb_stmt *s)
             TRY(store_chunks(b, BLOB_ALL_CHUNKS));
             if (!session_is_open(s->sql)) take_snapshot(b);
         }
+        /* These may close a database, or wait for its readers. */
+        if (b->value && (defines || kind == STATEMENT_DETACH || kind == STATEMENT_VACUUM))
+            TRY(sdb__blob_value_end_lazy(b->value));
         /* A vacuum waits for the database's readers. */
         if (kind == STATEMENT_VACUUM && b->value && b->value->owns_source)
             TRY(sdb__blob_value_make_resident(b->value));

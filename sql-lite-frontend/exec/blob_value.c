@@ -79,16 +79,26 @@ static void free_unwritten_chunks(struct blob_value *v)
 
 /* ---- the source --------------------------------------------------------------------------- */
 
-sdb_status sdb__blob_value_new(const sdb_allocator *allocator, const struct blob_row *row,
-                               struct blob_value **out)
+static struct blob_value *allocate_blob_value(const sdb_allocator *allocator,
+                                              const struct blob_row *row)
 {
     struct blob_value *v = sdb__mem_alloc(allocator, sizeof *v);
 
-    if (!v) return SDB_NOMEM;
+    if (!v) return NULL;
     sdb__keyspace_borrow(row->stored.table->keyspace); /* a handle may outlive its schema */
-    *v = (struct blob_value){.allocator = allocator, .rows = row->stored.table->keyspace,
-                             .size = row->values[row->column].size, .digest = row->digest};
+    *v = (struct blob_value){.allocator = allocator, .rows = row->stored.table->keyspace};
     memcpy(v->key, row->key, sizeof v->key);
+    return v;
+}
+
+sdb_status sdb__blob_value_new(const sdb_allocator *allocator, const struct blob_row *row,
+                               struct blob_value **out)
+{
+    struct blob_value *v = allocate_blob_value(allocator, row);
+
+    if (!v) return SDB_NOMEM;
+    v->size = row->values[row->column].size;
+    v->digest = row->digest;
     *out = v;
     return SDB_OK;
 }
@@ -96,6 +106,7 @@ sdb_status sdb__blob_value_new(const sdb_allocator *allocator, const struct blob
 void sdb__blob_value_free(struct blob_value *v)
 {
     sdb__blob_value_detach(v);
+    sdb_txn_abort(v->lazy.txn);
     for (size_t i = 0; i < v->held_count; i++) sdb__mem_free(v->allocator, v->held[i].data);
     sdb__mem_free(v->allocator, v->held);
     sdb__buffer_done(v->allocator, &v->last_read);
@@ -105,7 +116,7 @@ void sdb__blob_value_free(struct blob_value *v)
 bool sdb__blob_value_matches(const struct blob_value *v, const struct blob_row *row)
 {
     return v->rows == row->stored.table->keyspace && memcmp(v->key, row->key, sizeof v->key) == 0 &&
-           v->size == row->values[row->column].size &&
+           !v->lazy.txn && v->size == row->values[row->column].size &&
            (v->digest == row->digest || MUTANT(blob_overwrites_another));
 }
 
@@ -114,6 +125,15 @@ void sdb__blob_value_detach(struct blob_value *v)
     if (v->owns_source) sdb_txn_abort(v->source.txn);
     v->source.txn = NULL;
     v->owns_source = false;
+}
+
+/* Makes the value resident, with a copy of the chunks of `bytes` that it does not hold. */
+static sdb_status hold_all_chunks(struct blob_value *v, const uint8_t *bytes)
+{
+    for (uint32_t i = 0; i < chunk_count(v->size); i++)
+        if (!find_held(v, i)) TRY(hold_chunk(v, i, bytes + (size_t)i * CHUNK_BYTES));
+    v->is_resident = true;
+    return SDB_OK;
 }
 
 sdb_status sdb__blob_value_attach(struct blob_value *v, struct blob_row *row)
@@ -134,10 +154,7 @@ sdb_status sdb__blob_value_attach(struct blob_value *v, struct blob_row *row)
         v->reference = *stored;
         return SDB_OK;
     }
-    for (uint32_t i = 0; i < chunk_count(v->size); i++)
-        if (!find_held(v, i)) TRY(hold_chunk(v, i, stored->data + (size_t)i * CHUNK_BYTES));
-    v->is_resident = true;
-    return SDB_OK;
+    return hold_all_chunks(v, stored->data);
 }
 
 /* The result is valid until the next call, or until the source's transaction is used. */
@@ -171,6 +188,61 @@ sdb_status sdb__blob_value_make_resident(struct blob_value *v)
     return SDB_OK;
 }
 
+/* ---- lazy values -------------------------------------------------------------------------- */
+
+static sdb_status find_lazy_value(struct blob_value *v, const struct blob_row *row,
+                                  struct large_value seen)
+{
+    const uint16_t column = (uint16_t)row->column;
+    struct value value, *at = &value;
+    sdb_status status;
+    unsigned found;
+
+    /* This snapshot is newer than the caller's, so the row or its table may be gone. */
+    ASIDE(status = sdb__large_row_open(&v->lazy));
+    if (status == SDB_NOMEM) return status;
+    if (status != SDB_OK || !v->lazy.has_checksums || !large_values_equal(v->lazy.stored, seen))
+        return SDB_END;
+    TRY(sdb__large_row_outline(&v->lazy, &(struct record_columns){&column, 1, NULL, &at}, &found));
+    if (!found || !value_is_bytes(&value)) return SDB_END;
+    v->lazy_offset = (uint64_t)value.i;
+    v->size = value.size;
+    return SDB_OK;
+}
+
+sdb_status sdb__blob_value_new_lazy(const sdb_allocator *allocator, const struct blob_row *row,
+                                    struct large_value seen, struct blob_value **out)
+{
+    sdb_keyspace *rows = row->stored.table->keyspace;
+    struct blob_value *v = allocate_blob_value(allocator, row);
+    sdb_status status;
+
+    if (!v) return SDB_NOMEM;
+    v->lazy = (struct large_row){.keyspace = rows, .key = {v->key, sizeof v->key}};
+    status = sdb_txn_begin(sdb__keyspace_db(rows), SDB_TXN_READ, &v->lazy.txn);
+    if (status == SDB_OK) status = find_lazy_value(v, row, seen);
+    if (status == SDB_OK) *out = v;
+    else sdb__blob_value_free(v);
+    return status;
+}
+
+sdb_status sdb__blob_value_end_lazy(struct blob_value *v)
+{
+    struct value whole;
+    sdb_slice record;
+
+    if (!v->lazy.txn) return SDB_OK;
+    v->lazy.part.size = 0;
+    TRY(sdb_get(v->lazy.txn, v->lazy.keyspace, v->lazy.key, &record));
+    assert(v->lazy_offset + v->size <= record.size);
+    whole = value_blob((const uint8_t *)record.data + v->lazy_offset, v->size);
+    TRY(hold_all_chunks(v, whole.data));
+    v->digest = sdb__blob_digest(&whole);
+    sdb_txn_abort(v->lazy.txn);
+    v->lazy.txn = NULL;
+    return SDB_OK;
+}
+
 /* ---- reading and writing ------------------------------------------------------------------ */
 
 /* Keeps a chunk, because the next small read is likely to continue in it. */
@@ -184,6 +256,12 @@ static sdb_status keep_last_read(struct blob_value *v, uint32_t number, const ui
 
 sdb_status sdb__blob_value_read(struct blob_value *v, size_t offset, uint8_t *to, size_t size)
 {
+    if (v->lazy.txn) {
+        const sdb_status status = sdb__large_row_read(&v->lazy, v->lazy_offset + offset, to, size);
+
+        if (status != SDB_END) return status;
+        TRY(sdb__blob_value_end_lazy(v));
+    }
     for (size_t done = 0; done < size;) {
         const struct chunk_span span = first_span(v, offset + done, size - done);
         const struct held_chunk *held = find_held(v, span.number);
@@ -213,9 +291,12 @@ static sdb_status hold_range(struct blob_value *v, size_t offset, size_t size)
 sdb_status sdb__blob_value_write(struct blob_value *v, size_t offset, const uint8_t *from,
                                  size_t size)
 {
-    const size_t held_before = v->held_count;
-    const sdb_status status = hold_range(v, offset, size);
+    size_t held_before;
+    sdb_status status;
 
+    TRY(sdb__blob_value_end_lazy(v));
+    held_before = v->held_count;
+    status = hold_range(v, offset, size);
     if (status != SDB_OK && v->held_count != held_before) free_unwritten_chunks(v);
     TRY(status);
     for (size_t done = 0; done < size;) {

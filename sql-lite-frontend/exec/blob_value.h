@@ -5,12 +5,15 @@
  *
  * A value is *resident* if all its chunks are in memory, as they are for one that is stored in its
  * row. Otherwise only the written chunks are, and the others are read from its *source*.
+ * A value inside a large row starts out *lazy*: it is read from a snapshot block by block, and has
+ * no digest. It becomes resident before it is written, or compared with a row.
  */
 #ifndef SDB_SQL_API_BLOB_VALUE_H
 #define SDB_SQL_API_BLOB_VALUE_H
 
 #include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/schema/large_row.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
 struct blob_place {
@@ -52,6 +55,9 @@ struct blob_value {
     struct buffer last_read; /* a chunk of which a part was read; empty if there is none */
     uint32_t last_read_number;
 
+    struct large_row lazy; /* lazy.txn is its own snapshot; NULL unless the value is lazy */
+    uint64_t lazy_offset;  /* of the value in that record */
+
     /* The rest belongs to blobs.c. */
     unsigned handles;
     size_t unstored_bytes; /* written since the last store */
@@ -63,8 +69,17 @@ struct blob_value {
 /* Makes a value without a source. */
 SDB_MUST_USE sdb_status sdb__blob_value_new(const sdb_allocator *allocator,
                                             const struct blob_row *row, struct blob_value **out);
+/*
+ * Makes a lazy value of a row that has not been read. `seen` identifies its record, which must be
+ * the newest committed one. SDB_END: it is not, or the row has to be read whole.
+ */
+SDB_MUST_USE sdb_status sdb__blob_value_new_lazy(const sdb_allocator *allocator,
+                                                 const struct blob_row *row,
+                                                 struct large_value seen, struct blob_value **out);
+/* Makes a lazy value resident. Does nothing to any other. */
+SDB_MUST_USE sdb_status sdb__blob_value_end_lazy(struct blob_value *v);
 void sdb__blob_value_free(struct blob_value *v);
-/* Whether a row has the value as it was last read or stored. */
+/* Whether a row has the value as it was last read or stored. A lazy value matches no row. */
 bool sdb__blob_value_matches(const struct blob_value *v, const struct blob_row *row);
 
 /* Makes a matching row the source, with a lent transaction. The value may become resident. */

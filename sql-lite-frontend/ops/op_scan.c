@@ -10,6 +10,7 @@
  */
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
@@ -127,14 +128,22 @@ static inline sdb_status step(struct scan_op *s, sdb_slice *key, sdb_slice *valu
     return path_jumps(&s->path) ? sdb__scan_jump(s, key, value) : SDB_OK;
 }
 
+static inline sdb_status get_scanned_record(const struct scan_op *s, sdb_slice key, sdb_slice *out)
+{
+    sdb_txn *txn = table_txn(s->op.eval.run, s->table);
+
+    return s->omits_large ? sdb__get_unless_large(txn, s->table->keyspace, key, out)
+                          : sdb_get(txn, s->table->keyspace, key, out);
+}
+
 /* The next key that the path leads to, of the table or the index, and its value. END, NOTFOUND. */
 static sdb_status next_key(struct scan_op *s, sdb_slice *key, sdb_slice *value)
 {
     if (!s->path.one) return step(s, key, value);
     s->done = true;
     *key = (sdb_slice){s->lower.data, s->lower.size};
-    return sdb_get(table_txn(s->op.eval.run, s->table),
-                   s->path.index ? s->path.index->keyspace : s->table->keyspace, *key, value);
+    if (!s->path.index) return get_scanned_record(s, *key, value);
+    return sdb_get(table_txn(s->op.eval.run, s->table), s->path.index->keyspace, *key, value);
 }
 
 /* Entries of an index. */
@@ -178,11 +187,16 @@ static sdb_status keep_texts(struct scan_op *s, const void *record)
     return SDB_OK;
 }
 
-/* Reads the columns that are wanted of a row, where the batch has them next. */
-static inline sdb_status read_row(struct scan_op *s, sdb_slice key, sdb_slice record)
+static inline void aim_at_next_row(struct scan_op *s)
 {
     for (unsigned i = 0; i < s->wanted_count; i++)
         s->at[i] = &s->op.bindings[s->places[i]].values[s->op.count];
+}
+
+/* Reads the columns that are wanted of a row, where the batch has them next. */
+static inline sdb_status read_row(struct scan_op *s, sdb_slice key, sdb_slice record)
+{
+    aim_at_next_row(s);
     return sdb__record_get(record.data, record.size, s->wanted, s->wanted_count, s->missing, s->at)
                ? SDB_OK : sdb__scan_take_references(s, key, record);
 }
@@ -251,11 +265,31 @@ static inline sdb_status end_row(struct scan_op *s, sdb_slice key)
     return SDB_OK;
 }
 
+/* Puts a row whose record was omitted into the batch. */
+static APART sdb_status take_large_row(struct scan_op *s, sdb_slice key)
+{
+    struct value kept = value_blob(key.data, key.size); /* it may lie in the transaction */
+    sdb_slice record;
+    sdb_status status;
+
+    TRY(sdb__value_keep(&s->op.eval.texts, &kept));
+    key.data = kept.data;
+    aim_at_next_row(s);
+    status = sdb__scan_read_large_row(s, key);
+    s->full = s->lent || s->copied >= BATCH_BYTES; /* the cursor's next step may leave the leaf */
+    if (status == SDB_OK) return end_row(s, key);
+    if (status == SDB_END)
+        status = sdb_get(table_txn(s->op.eval.run, s->table), s->table->keyspace, key, &record);
+    if (status == SDB_NOTFOUND || (status == SDB_OK && !record.size)) return damaged(s);
+    return status == SDB_OK ? take_row(s, key, record) : status;
+}
+
 /* Puts a row into the batch. */
 static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
 {
     struct scan_op *s = scan;
 
+    if (SELDOM(!record.size) && s->omits_large) return take_large_row(s, key);
     TRY(read_row(s, key, record));
     TRY(keep_texts(s, record.data));
     TRY(end_row(s, key));
@@ -296,7 +330,7 @@ static sdb_status fetch_rows(struct scan_op *s)
                 : sdb__scan_numbers(s, s->size, keys, &count));
     s->op.eval.run->work += (uint64_t)count * WORK_FETCH;
     status = sdb__get_each(table_txn(s->op.eval.run, s->table), s->table->keyspace, keys, count,
-                           take_row, s);
+                           s->omits_large, take_row, s);
     return status == SDB_NOTFOUND ? damaged(s) : status;
 }
 
@@ -313,7 +347,7 @@ static sdb_status read_entries(struct scan_op *s)
 
         if (!key.size) return damaged(s);
         if (s->parts && take_entry(s, e.keys[i], key)) continue;
-        status = sdb_get(table_txn(s->op.eval.run, s->table), s->table->keyspace, key, &record);
+        status = get_scanned_record(s, key, &record);
         TRY(status == SDB_NOTFOUND ? damaged(s) : status);
         TRY(take_row(s, key, record));
     }
@@ -580,6 +614,7 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     if (table->is_stale) s->generator = sdb__current_values.plan(planner, source);
     s->sized = outlined ? outlined->sized : 0;
     s->valued = outlined ? outlined->valued : UINT64_MAX;
+    s->omits_large = sdb__scan_can_skip_values(s);
     if (outlined && outlined->guards) sdb__scan_plan_guards(planner, s, outlined->guards);
     return planner->p->status == SDB_OK ? &s->op : NULL;
 }

@@ -64,6 +64,7 @@ struct scan_op {
     struct writer *generator;  /* recomputes stale generated columns (current_values.h) */
     bool is_estimate;          /* there is no transaction to search in */
     bool has_index_columns;    /* which are NULL here (method/method.h) */
+    bool omits_large;          /* large rows are read in parts (scan_large_rows.c) */
     uint64_t sized, valued;    /* as in struct outlined (exec/compile/row_outline.h) */
     struct code **guards;      /* by wanted column (value_guards.h); it and each may be NULL */
     const struct fact *facts;  /* of the source's columns */
@@ -147,6 +148,14 @@ SDB_MUST_USE sdb_status sdb__scan_load_for_filters(struct scan_op *s);
 /* Resolves the remaining references in the rows that have passed. */
 SDB_MUST_USE sdb_status sdb__scan_load_passed(struct scan_op *s, const uint16_t *rows,
                                               unsigned count);
+
+/* Whether the scan may not need some large value of its table. */
+bool sdb__scan_can_skip_values(const struct scan_op *s);
+/*
+ * Reads the wanted columns of an omitted record into s->at. `key` must not lie in the transaction.
+ * SDB_END: the record has to be read whole.
+ */
+SDB_MUST_USE sdb_status sdb__scan_read_large_row(struct scan_op *s, sdb_slice key);
 
 /* Has other threads go on with it, if they can: s->effort. */
 void sdb__scan_share(struct scan_op *s);

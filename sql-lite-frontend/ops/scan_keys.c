@@ -533,7 +533,8 @@ static sdb_status open_cursor(struct scan_op *s)
     TRY(sdb_cursor_open(table_txn(s->op.eval.run, s->table),
                         s->path.index ? s->path.index->keyspace : s->table->keyspace,
                         s->path.skipped ? NULL : &range, &s->cursor));
-    if (scan_omits_records(s)) sdb__cursor_omit_large(s->cursor);
+    if (scan_omits_records(s)) sdb__cursor_omit_values(s->cursor);
+    else if (s->omits_large && !s->path.index) sdb__cursor_omit_large(s->cursor);
     return SDB_OK;
 }
 

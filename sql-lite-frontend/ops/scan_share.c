@@ -77,7 +77,8 @@ static struct op *twin_with(const struct op *op, struct twin *t, struct op *feed
                           .wanted = of->wanted, .places = of->places, .number = of->number,
                           .wanted_count = of->wanted_count, .missing = of->missing,
                           .parts = of->parts, .part_count = of->part_count,
-                          .facts = of->facts, .sized = of->sized, .valued = of->valued};
+                          .facts = of->facts, .sized = of->sized, .valued = of->valued,
+                          .omits_large = of->omits_large};
     memcpy(s->sieves, of->sieves, sizeof s->sieves);
     if (!feed) s->order = of->order;
     s->op.single = op->single;

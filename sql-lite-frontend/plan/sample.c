@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/schema/large_row.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -24,10 +25,28 @@ enum { TEXT_MOST = 256, KEY_MOST = 64 }; /* bytes: kept of a text; that a place 
 
 /* ---- reading them ------------------------------------------------------------------------- */
 
-static sdb_status add_row(struct sample *s, const struct table *table, sdb_slice key,
-                          sdb_slice record)
+/* Decodes a record. If it was omitted, the first *out_outlined columns may be only outlined. */
+static sdb_status decode_sampled(struct large_row *large, sdb_slice record,
+                                 const struct record_columns *columns, unsigned *out_outlined)
 {
-    unsigned width = table->column_count;
+    if (!record.size && large->txn) {
+        sdb_status status = sdb__large_row_open(large);
+
+        if (status == SDB_OK)
+            status = large->has_checksums ? sdb__large_row_outline(large, columns, out_outlined)
+                                          : SDB_END;
+        if (status != SDB_END) return status;
+        TRY(sdb_get(large->txn, large->keyspace, large->key, &record));
+    }
+    *out_outlined = 0;
+    return sdb__record_get_stored(record, columns) ? SDB_OK : SDB_CORRUPT;
+}
+
+static sdb_status add_row(struct sample *s, const struct table *table, sdb_txn *reader,
+                          sdb_slice key, sdb_slice record)
+{
+    struct large_row large = {.txn = reader, .keyspace = table->keyspace, .key = key};
+    unsigned width = table->column_count, outlined;
     struct value *row = sdb__arena_alloc(&s->arena, (width + 1) * sizeof *row);
     struct value **out = sdb__arena_alloc(&s->arena, width * sizeof *out);
     struct value *missing = sdb__arena_alloc(&s->arena, width * sizeof *missing);
@@ -39,8 +58,8 @@ static sdb_status add_row(struct sample *s, const struct table *table, sdb_slice
         missing[i] = table->columns[i].missing;
         wanted[i] = (uint16_t)i;
     }
-    if (!sdb__record_get_stored(record, &(struct record_columns){wanted, width, missing, out}))
-        return SDB_CORRUPT;
+    TRY(decode_sampled(&large, record, &(struct record_columns){wanted, width, missing, out},
+                       &outlined));
     row[width] = value_null();
     if (!table->without_rowid && key.size == ROW_NUMBER_SIZE)
         row[width] = value_int(get_row_number(key.data));
@@ -55,7 +74,8 @@ static sdb_status add_row(struct sample *s, const struct table *table, sdb_slice
                                     .type = row[i].type};
         }
         if (value_is_bytes(&row[i]) && row[i].size > TEXT_MOST) row[i].size = TEXT_MOST;
-        TRY(sdb__value_keep(&s->arena, &row[i]));
+        TRY(i < outlined ? sdb__large_row_load(&large, &s->arena, &row[i])
+                         : sdb__value_keep(&s->arena, &row[i]));
     }
     s->rows[s->count++] = row;
     return SDB_OK;
@@ -87,6 +107,7 @@ static sdb_status read_rows(struct sample *s, const struct table *table, struct 
 {
     uint8_t first[KEY_MOST], last[KEY_MOST], place[KEY_MOST];
     sdb_slice key, record, ends[2] = {{first, 0}, {last, 0}};
+    sdb_txn *reader = sdb__sampler_omit_large(keys);
     sdb_status status = SDB_OK;
 
     for (unsigned i = 0; i < 2; i++) {
@@ -100,7 +121,7 @@ static sdb_status read_rows(struct sample *s, const struct table *table, struct 
         if (!s->whole || !i)
             status = sdb__sampler_seek(keys, (sdb_slice){place, size}, &key, &record);
         for (unsigned k = 0; k < each && status == SDB_OK; k++) {
-            TRY(add_row(s, table, key, record));
+            TRY(add_row(s, table, reader, key, record));
             status = sdb__sampler_next(keys, &key, &record);
         }
     }

@@ -83,7 +83,8 @@ static sdb_status scan_for_audit(const struct chunk_audit *audit, bool scans_chu
 
     if (scans_chunks && !scan.chunks) return SDB_OK;
     TRY(sdb_cursor_open(audit->txn, scans_chunks ? scan.chunks : audit->rows, NULL, &cursor));
-    sdb__cursor_omit_large(cursor);
+    if (scans_chunks) sdb__cursor_omit_values(cursor);
+    else sdb__cursor_omit_large(cursor);
     do {
         sdb__arena_reset(&scan.arena);
         status = poll_audit(&scan);

@@ -4,6 +4,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/schema/chunks.h"
+#include "sql-lite-frontend/schema/large_row.h"
 
 sdb_status sdb__row_fail_corrupt(const struct table *table)
 {
@@ -44,8 +45,9 @@ sdb_status sdb__row_load(struct chunked_row *row, sdb_slice record,
     return SDB_OK;
 }
 
-sdb_status sdb__row_decode(const struct table *table, sdb_slice record, struct arena *arena,
-                           struct value *out)
+/* Describes all columns of a table, to be read into `out`. */
+static sdb_status list_all_columns(const struct table *table, struct arena *arena,
+                                   struct value *out, struct record_columns *out_columns)
 {
     const unsigned count = table->column_count;
     uint16_t *wanted = sdb__arena_alloc(arena, count * sizeof *wanted);
@@ -57,7 +59,17 @@ sdb_status sdb__row_decode(const struct table *table, sdb_slice record, struct a
         out[i] = table->columns[i].missing;
         at[i] = &out[i];
     }
-    return decode_and_keep(table, record, &(struct record_columns){wanted, count, out, at}, arena);
+    *out_columns = (struct record_columns){wanted, count, out, at};
+    return SDB_OK;
+}
+
+sdb_status sdb__row_decode(const struct table *table, sdb_slice record, struct arena *arena,
+                           struct value *out)
+{
+    struct record_columns columns;
+
+    TRY(list_all_columns(table, arena, out, &columns));
+    return decode_and_keep(table, record, &columns, arena);
 }
 
 /* ---- writing ------------------------------------------------------------------------------ */
@@ -115,8 +127,23 @@ sdb_status sdb__row_store(struct chunked_row *row, const struct value *old, stru
             TRY(sdb__chunks_delete(row, &old[i]));
     record->size = 0;
     TRY(sdb__record_put_stored(arena->allocator, record, values, count));
+    TRY(sdb__large_row_seal(arena->allocator, row->key, record));
     return sdb_put(row->txn, row->table->keyspace, row->key,
                    (sdb_slice){record->data, record->size});
+}
+
+/* SDB_OK: the row is large, and has no reference. SDB_END: it has to be decoded. */
+static sdb_status rule_out_references(const struct chunked_row *row, struct arena *arena,
+                                      struct value *scratch)
+{
+    struct large_row large = {.txn = row->txn, .keyspace = row->table->keyspace, .key = row->key};
+    struct record_columns columns;
+    unsigned found;
+
+    TRY(sdb__large_row_open(&large));
+    if (!large.has_checksums) return SDB_END;
+    TRY(list_all_columns(row->table, arena, scratch, &columns));
+    return sdb__large_row_outline(&large, &columns, &found);
 }
 
 sdb_status sdb__row_delete_chunks(struct chunked_row *row, struct arena *arena)
@@ -127,7 +154,12 @@ sdb_status sdb__row_delete_chunks(struct chunked_row *row, struct arena *arena)
     sdb_status status;
 
     if (!old) return SDB_NOMEM;
-    status = sdb_get(row->txn, row->table->keyspace, row->key, &record);
+    status = sdb__get_unless_large(row->txn, row->table->keyspace, row->key, &record);
+    if (status == SDB_OK && !record.size) {
+        status = rule_out_references(row, arena, old);
+        if (status != SDB_END) return status;
+        status = sdb_get(row->txn, row->table->keyspace, row->key, &record);
+    }
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     TRY(sdb__row_decode(row->table, record, arena, old));
     for (unsigned i = 0; i < count; i++)

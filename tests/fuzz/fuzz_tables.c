@@ -8,7 +8,7 @@
  * The input: a byte (1: by the connection that knew the schema before; 2: within BEGIN; 4: with
  *   collated keys and large rows), and then changes: a byte each for how (enum harm), the keyspace
  *   (0: the schema), the entry, the field of its record, a place and a count; then bytes up to a
- *   newline. In a chunk, places from 128 on count back from its end.
+ *   newline. In a chunk or a large row, places from 128 on count back from its end.
  */
 #include <stdlib.h>
 #include <sdb/blob.h>
@@ -67,7 +67,9 @@ static const char encoded[] =
     "CREATE TABLE a(k PRIMARY KEY COLLATE own, n) WITHOUT ROWID;"
     "CREATE INDEX b ON a(n COLLATE own DESC); CREATE INDEX c ON a(n COLLATE NOCASE);"
     "INSERT INTO a VALUES('m', 'x'), ('c', char(97, 0, 98)), ('t', 'x'), ('d', 'y');"
-    "CREATE TABLE d(name, data, last); INSERT INTO d VALUES('big', zeroblob(40000), 7)";
+    "CREATE TABLE d(name, data, last); INSERT INTO d VALUES('big', zeroblob(40000), 7);"
+    "PRAGMA inline_values = 1; INSERT INTO d VALUES('inline', zeroblob(40000), 9);"
+    "PRAGMA inline_values = 0";
 
 static const char encoded_uses[] =
     "SELECT * FROM a WHERE k IN ('c', 'm', 'z'); SELECT * FROM a WHERE n > 'b' COLLATE own;"

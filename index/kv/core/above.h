@@ -68,11 +68,13 @@ SDB_MUST_USE sdb_status sdb__db_scanners(sdb_db *db, sdb_workers **out);
 /*
  * sdb_get of several keys of eight bytes, quicker than one by one. `take` is told each value in
  * turn, which is borrowed until it returns, and leaves the transaction alone. It ends with the
- * first answer that is not SDB_OK, a get's or take's.
+ * first answer that is not SDB_OK, a get's or take's. `omits_large`: as sdb__get_unless_large;
+ * `take` may then read through the transaction when it gets an empty value.
  */
 typedef sdb_status (*take_fn)(void *context, sdb_slice key, sdb_slice value);
 SDB_MUST_USE sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8],
-                                      unsigned count, take_fn take, void *context);
+                                      unsigned count, bool omits_large, take_fn take,
+                                      void *context);
 
 /*
  * Opens the keyspace `name` that was created to go with `first`. It may have been dropped since,
@@ -123,6 +125,11 @@ struct large_value {
     uint64_t size, checksum;
 };
 
+static inline bool large_values_equal(struct large_value a, struct large_value b)
+{
+    return a.size == b.size && a.checksum == b.checksum;
+}
+
 /*
  * Like sdb_get, but if the value is stored outside its page, *out_part is only `size` of its bytes
  * from `offset` on, or fewer at its end, which no checksum has verified. Otherwise *out_part is the
@@ -131,8 +138,18 @@ struct large_value {
 SDB_MUST_USE sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
                                       uint64_t offset, size_t size, sdb_slice *out_part,
                                       struct large_value *out_value);
-/* Makes a cursor return an empty value for one that is stored outside its page. */
+
+/*
+ * sdb_get for a caller that reads large values in parts. A committed value of LARGE_VALUE_MIN bytes
+ * or more is returned empty if it is stored outside its page. In a guest, a smaller one may be too.
+ */
+enum { LARGE_VALUE_MIN = 16384 };
+SDB_MUST_USE sdb_status sdb__get_unless_large(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                                              sdb_slice *out_value);
+/* The same for the values of a cursor. */
 void sdb__cursor_omit_large(sdb_cursor *cursor);
+/* For a caller that needs only keys: any value may be empty. None is read outside its page. */
+void sdb__cursor_omit_values(sdb_cursor *cursor);
 
 /* Removes a key that is known to be there: it is not looked for. */
 SDB_MUST_USE sdb_status sdb__del_known(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key);

@@ -203,6 +203,10 @@ int64_t sdb__guest_number(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
 SDB_MUST_USE sdb_status sdb__guest_read(sdb_keyspace *keyspace, struct bytes key,
                                         const struct snapshot *snapshot, struct buffer *value,
                                         uint64_t *out_expiry);
+/* The same as sdb__get_unless_large reads it. `snapshot` belongs to a transaction. */
+SDB_MUST_USE sdb_status sdb__guest_read_unless_large(sdb_keyspace *keyspace, struct bytes key,
+                                                     const struct snapshot *snapshot,
+                                                     struct buffer *value, uint64_t *out_expiry);
 SDB_MUST_USE sdb_status sdb__guest_get_copy(sdb_keyspace *keyspace, struct bytes key, void *buffer,
                                             size_t capacity, size_t *out_size);
 SDB_MUST_USE sdb_status sdb__guest_count(sdb_keyspace *keyspace, const sdb_range *range,

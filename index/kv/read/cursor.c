@@ -45,7 +45,7 @@ static sdb_cursor *take_cursor(sdb_txn *txn, sdb_keyspace *keyspace)
         txn->spare = NULL;
         sdb__scan_reset(&c->scan, keyspace, &txn->snapshot);
         c->bounds.has_lower = c->bounds.has_upper = c->on_scan = c->omits_large = false;
-        c->scan.omits_large = false;
+        c->scan.omits_large = c->scan.omits_values = false;
         c->where = AT_START;
         c->direction = 0;
         c->before = NULL;
@@ -103,6 +103,11 @@ sdb_status sdb_cursor_open(sdb_txn *txn, sdb_keyspace *keyspace, const sdb_range
 void sdb__cursor_omit_large(sdb_cursor *c)
 {
     c->omits_large = c->scan.omits_large = true;
+}
+
+void sdb__cursor_omit_values(sdb_cursor *c)
+{
+    c->omits_large = c->scan.omits_values = true;
 }
 
 static void free_buffers(sdb_cursor *c)
@@ -214,8 +219,10 @@ static sdb_status arrive(sdb_cursor *c, const struct kv_op *op, sdb_slice *out_k
         key = view(&c->key);
     } else if (out_value) {
         extent_unpin(allocator_of(c), &c->value.pinned);
-        TRY(c->omits_large ? sdb__scan_value(&c->scan, NULL, &value)
-                           : sdb__scan_pin_value(&c->scan, &c->value, &value));
+        if (c->omits_large) TRY(sdb__scan_value(&c->scan, NULL, &value));
+        if (!c->omits_large || (!value.size && !c->scan.omits_values && !c->scan.remote &&
+                                !sdb__scan_value_is_large(&c->scan)))
+            TRY(sdb__scan_pin_value(&c->scan, &c->value, &value));
     }
     c->on_scan = !op;
     c->where = AT_ENTRY;

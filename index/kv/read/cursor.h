@@ -17,7 +17,7 @@ struct sdb_cursor {
     sdb_status scan_status; /* of its last move */
     int direction;          /* in which the scan moves: 1, −1; 0: it stands nowhere */
     bool on_scan;           /* the cursor's entry is the scan's */
-    bool omits_large;       /* sdb__cursor_omit_large */
+    bool omits_large;       /* sdb__cursor_omit_large or sdb__cursor_omit_values */
     enum where where;
     struct buffer key;      /* the position, when it is not the scan's */
     struct buffer previous; /* `key` before it last came to an own entry */

@@ -3,6 +3,7 @@
 #include "index/kv/read/key_sampler.h"
 
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/txn_state.h"
 
@@ -52,6 +53,12 @@ void sdb__sampler_close(struct key_sampler *sampler)
     sdb__buffer_done(allocator, &sampler->entry.copy);
     sdb__buffer_done(allocator, &sampler->key);
     sdb__mem_free(allocator, sampler);
+}
+
+sdb_txn *sdb__sampler_omit_large(struct key_sampler *sampler)
+{
+    if (sampler->cursor) sdb__cursor_omit_large(sampler->cursor);
+    return sampler->reader;
 }
 
 static sdb_status pass_entry(struct key_sampler *s, bool backward, struct kv_op *out_op)

@@ -20,6 +20,11 @@ bool sdb__txn_may_have_written(const sdb_txn *txn, const sdb_keyspace *keyspace)
 SDB_MUST_USE sdb_status sdb__sampler_open(sdb_keyspace *keyspace, sdb_txn *writer,
                                           struct key_sampler **out);
 void sdb__sampler_close(struct key_sampler *sampler);
+/*
+ * As sdb__cursor_omit_large. Returns the sampler's transaction, in which to read an omitted value,
+ * or NULL if it reads a writer's keys, whose values it never omits.
+ */
+sdb_txn *sdb__sampler_omit_large(struct key_sampler *sampler);
 
 /*
  * These move as a cursor does, but `next` must follow a successful seek or `next`. They may return

@@ -40,6 +40,7 @@ struct reading {
     struct buffer *value;
     struct copying *copy; /* not NULL: where it goes instead */
     bool pins;            /* a large value goes to `cached` instead */
+    bool omits_large;     /* sdb__get_unless_large */
     bool is_extent, found;
     const struct value_range *range; /* of a large value; NULL: all of it */
     struct cached_extent *cached;    /* pinned, if the cache has that */
@@ -98,11 +99,13 @@ static sdb_status take_version(void *context, struct bytes key, const struct ver
     if (version) {
         if (version->kind == VERSION_ABSENT) return SDB_OK;
         if (version->kind == VERSION_INLINE) return copy_out(r, version->data, version->size);
+        if (r->omits_large && version->extent.size >= LARGE_VALUE_MIN) return copy_out(r, NULL, 0);
         r->extent = version->extent;
         r->extent_id = PAGE_NONE;
     } else {
         if (!current) return SDB_OK;
         if (!current->is_extent) return copy_out(r, current->data.data, current->data.size);
+        if (r->omits_large && current->size >= LARGE_VALUE_MIN) return copy_out(r, NULL, 0);
         TRY(find_extent(r, current));
     }
     r->is_extent = r->found = true;
@@ -269,17 +272,20 @@ sdb_status sdb__read_unless_large(sdb_keyspace *keyspace, struct bytes key, uint
 }
 
 sdb_status sdb__read_pinned(sdb_keyspace *keyspace, struct bytes key,
-                            const struct snapshot *snapshot, struct read_value *value,
-                            uint64_t *out_expiry)
+                            const struct snapshot *snapshot, bool omits_large,
+                            struct read_value *value, uint64_t *out_expiry)
 {
     struct reading r = {.db = keyspace->db, .key = key, .snapshot = snapshot,
-                        .now_ms = snapshot->now_ms, .value = &value->copy, .pins = true};
+                        .now_ms = snapshot->now_ms, .value = &value->copy, .pins = true,
+                        .omits_large = omits_large};
     sdb_status status;
 
     assert(!value->pinned);
     if (id_is_provisional(keyspace->tree.id)) return SDB_NOTFOUND;
     if (reads_as_guest(keyspace, snapshot))
-        return sdb__guest_read(keyspace, key, snapshot, &value->copy, out_expiry);
+        return omits_large
+                   ? sdb__guest_read_unless_large(keyspace, key, snapshot, &value->copy, out_expiry)
+                   : sdb__guest_read(keyspace, key, snapshot, &value->copy, out_expiry);
     status = locate(&keyspace, &r);
     if (status == SDB_OK && r.is_extent) status = read_extent(keyspace, &r);
     if (status == SDB_OK && out_expiry) *out_expiry = r.expiry;
@@ -355,8 +361,8 @@ static inline void rotate_values(sdb_txn *txn)
     extent_unpin(txn->db->allocator, &txn->value.pinned);
 }
 
-sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slice *out_value,
-                        uint64_t *out_expiry)
+static sdb_status get_in_txn(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                             sdb_slice *out_value, uint64_t *out_expiry, bool omits_large)
 {
     struct kv_op op;
     sdb_status status = SDB_END;
@@ -380,7 +386,8 @@ sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb
         return SDB_OK;
     }
     op.time = 0;
-    status = sdb__read_pinned(keyspace, bytes_of(key), &txn->snapshot, &txn->value, &op.time);
+    status = sdb__read_pinned(keyspace, bytes_of(key), &txn->snapshot, omits_large, &txn->value,
+                              &op.time);
     if (status >= SDB_OK) reads_add_key(&txn->reads, keyspace->tree.id, bytes_of(key));
     if (status != SDB_OK) return status;
     if (op.time && (!txn->expiry.seen_ms || op.time < txn->expiry.seen_ms))
@@ -390,11 +397,23 @@ sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb
     return SDB_OK;
 }
 
+sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slice *out_value,
+                        uint64_t *out_expiry)
+{
+    return get_in_txn(txn, keyspace, key, out_value, out_expiry, false);
+}
+
+sdb_status sdb__get_unless_large(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                                 sdb_slice *out_value)
+{
+    return get_in_txn(txn, keyspace, key, out_value, NULL, true);
+}
+
 sdb_status sdb_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slice *out_value)
 {
     if (!txn || !keyspace || !out_value)
         return FAIL(SDB_INVALID, "sdb_get: an argument is NULL");
-    return sdb__txn_get(txn, keyspace, key, out_value, NULL);
+    return get_in_txn(txn, keyspace, key, out_value, NULL, false);
 }
 
 sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, uint64_t offset,
@@ -497,7 +516,7 @@ static sdb_status copy_large(struct copying *c)
     sdb_status status;
 
     sdb__snapshot_open(db, &snapshot);
-    status = sdb__read_pinned(c->keyspace, c->key, &snapshot, &value, NULL);
+    status = sdb__read_pinned(c->keyspace, c->key, &snapshot, false, &value, NULL);
     sdb__snapshot_close(db, &snapshot);
     if (status == SDB_OK) {
         const struct bytes found = read_value_bytes(&value);
@@ -624,11 +643,11 @@ enum { EXPECTED_MOST = 16 }; /* leaves that are waited for together */
 /* sdb_get in a B+tree, of a key that the transaction has not changed. */
 static sdb_status get_expected(sdb_txn *txn, sdb_keyspace *keyspace,
                                const struct btree_expected *place, struct bytes key,
-                               sdb_slice *out_value)
+                               bool omits_large, sdb_slice *out_value)
 {
     struct reading r = {.db = txn->db, .keyspace = keyspace->tree.id, .key = key,
                         .snapshot = &txn->snapshot, .now_ms = txn->snapshot.now_ms,
-                        .value = &txn->value.copy, .pins = true};
+                        .value = &txn->value.copy, .pins = true, .omits_large = omits_large};
     sdb_status status = sdb__btree_get_expected(&keyspace->tree, place, key, take_value, &r);
 
     if (status == SDB_OK && r.is_extent) status = read_extent(keyspace, &r);
@@ -658,7 +677,7 @@ static unsigned find_unchanged(const struct write_set *w, uint32_t keyspace,
 
 /* sdb__get_each of up to EXPECTED_MOST keys. */
 static sdb_status get_together(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8],
-                               unsigned count, take_fn take, void *context)
+                               unsigned count, bool omits_large, take_fn take, void *context)
 {
     struct btree_expected places[EXPECTED_MOST];
     struct bytes all[EXPECTED_MOST], some[EXPECTED_MOST];
@@ -679,20 +698,21 @@ static sdb_status get_together(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*k
         if (expected >> i & 1) some[n++] = all[i];
     if (n) sdb__btree_expect_keys(&keyspace->tree, some, n, places);
     for (unsigned i = 0, k = 0; i < count; i++) {
-        TRY(expected >> i & 1 ? get_expected(txn, keyspace, &places[k++], all[i], &value)
-                              : sdb__txn_get(txn, keyspace, slice_of(all[i]), &value, NULL));
+        TRY(expected >> i & 1
+                ? get_expected(txn, keyspace, &places[k++], all[i], omits_large, &value)
+                : get_in_txn(txn, keyspace, slice_of(all[i]), &value, NULL, omits_large));
         TRY(take(context, slice_of(all[i]), value));
     }
     return SDB_OK;
 }
 
 sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8], unsigned count,
-                         take_fn take, void *context)
+                         bool omits_large, take_fn take, void *context)
 {
     TRY(sdb__txn_may_read(txn, keyspace));
     for (unsigned n; count; keys += n, count -= n) {
         n = count < EXPECTED_MOST ? count : EXPECTED_MOST;
-        TRY(get_together(txn, keyspace, keys, n, take, context));
+        TRY(get_together(txn, keyspace, keys, n, omits_large, take, context));
     }
     return SDB_OK;
 }

@@ -47,8 +47,8 @@ SDB_MUST_USE sdb_status sdb__read_committed(sdb_keyspace *keyspace, struct bytes
 
 /* The same, but a large value is read into the cache and pinned there. `value` has no pin yet. */
 SDB_MUST_USE sdb_status sdb__read_pinned(sdb_keyspace *keyspace, struct bytes key,
-                                         const struct snapshot *snapshot, struct read_value *value,
-                                         uint64_t *out_expiry);
+                                         const struct snapshot *snapshot, bool omits_large,
+                                         struct read_value *value, uint64_t *out_expiry);
 
 /* sdb_get, and (NULL: not asked) the value's expiry, 0 for none. */
 SDB_MUST_USE sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,

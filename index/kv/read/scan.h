@@ -38,6 +38,7 @@ struct scan {
     struct lsm_scan *lsm; /* the trees of an LSM keyspace that is scanned whole, from a seek on */
     struct remote_scan *remote; /* in a guest, from a seek on: takes the place of all trees */
     bool omits_large; /* the owner sends empty values for large ones */
+    bool omits_values; /* the owner sends none */
     struct scan *leader;  /* of one of them: no other has a key in the rest of its leaf; or NULL */
     struct btree_leaf leaf;
     uint64_t extent_stamp; /* sdb__extent_cache_stamp before the leaf was copied */
@@ -156,6 +157,8 @@ uint64_t sdb__scan_value_expiry(const struct scan *scan);
 /* Bytes that the entry's value takes in its leaf. */
 size_t sdb__scan_weight(const struct scan *scan);
 
+/* Whether the entry's value is outside its page and has LARGE_VALUE_MIN bytes. Not in a guest. */
+bool sdb__scan_value_is_large(const struct scan *scan);
 /* The entry's value; a large one is read into `large`, or is empty if that is NULL. Borrowed. */
 SDB_MUST_USE sdb_status sdb__scan_value(struct scan *scan, struct buffer *large,
                                         struct bytes *out_value);

@@ -8,6 +8,7 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
@@ -35,6 +36,17 @@ static inline bool get_inline(const struct scan *scan, struct bytes *out_value)
     *out_value = node_payload(scan->leaf.node, scan->at, &kind);
     (void)node_take_expiry(&kind, out_value);
     return kind == NODE_INLINE;
+}
+
+bool sdb__scan_value_is_large(const struct scan *scan)
+{
+    struct bytes payload;
+
+    assert(!scan->remote);
+    if (scan_is_stacked(scan)) return sdb__scan_value_is_large(sdb__lsm_scan_at(scan));
+    if (get_inline(scan, &payload)) return false;
+    return (scan->from_version ? scan->from_version->extent.size
+                               : get_u64(payload.data + sizeof(uint64_t))) >= LARGE_VALUE_MIN;
 }
 
 sdb_status sdb__scan_value(struct scan *scan, struct buffer *large, struct bytes *out_value)
@@ -69,7 +81,7 @@ sdb_status sdb__scan_pin_value(struct scan *scan, struct read_value *large, stru
         !MUTANT(reused_extent_scanned))
         extent_unpin(scan->keyspace->db->allocator, &large->pinned);
     if (!large->pinned)
-        TRY(sdb__read_pinned(scan->keyspace, view(&scan->key), scan->snapshot, large, NULL));
+        TRY(sdb__read_pinned(scan->keyspace, view(&scan->key), scan->snapshot, false, large, NULL));
     *out_value = read_value_bytes(large);
     return SDB_OK;
 }

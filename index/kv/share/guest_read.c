@@ -72,26 +72,55 @@ sdb_status sdb__guest_read(sdb_keyspace *keyspace, struct bytes key,
     return sdb__call_end(&call, status);
 }
 
+/* Leaves the bytes in the reply. The call must be ended in any case. */
+static sdb_status request_part(struct call *call, const sdb_keyspace *keyspace, struct bytes key,
+                               uint64_t offset, size_t size, struct large_value *out_value,
+                               struct bytes *out_part)
+{
+    sdb__wire_put(call->out, keyspace->tree.id);
+    sdb__wire_put_bytes(call->out, key);
+    sdb__wire_put(call->out, offset);
+    sdb__wire_put(call->out, size);
+    TRY(sdb__call_run(call));
+    out_value->size = sdb__wire_get(&call->in, UINT64_MAX);
+    out_value->checksum = sdb__wire_get(&call->in, UINT64_MAX);
+    *out_part = sdb__wire_get_bytes(&call->in, SDB_VALUE_MAX);
+    return SDB_OK;
+}
+
+sdb_status sdb__guest_read_unless_large(sdb_keyspace *keyspace, struct bytes key,
+                                        const struct snapshot *snapshot, struct buffer *value,
+                                        uint64_t *out_expiry)
+{
+    struct large_value large;
+    struct bytes found;
+    struct call call;
+    sdb_status status;
+
+    *out_expiry = 0;
+    if (!snapshot->is_remote) return SDB_NOTFOUND;
+    if (read_from_cache(txn_of_snapshot(snapshot), keyspace, key, value)) return SDB_OK;
+    TRY(sdb__call_begin(keyspace->db, txn_of_snapshot(snapshot), REQUEST_PART, &call));
+    status = request_part(&call, keyspace, key, LARGE_VALUE_MIN, 0, &large, &found);
+    if (status == SDB_OK) status = sdb__buffer_set(keyspace->db->allocator, value, found);
+    if (status == SDB_OK && !large.size) *out_expiry = large.checksum;
+    return sdb__call_end(&call, status);
+}
+
 sdb_status sdb__guest_read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
                                 uint64_t offset, size_t size, sdb_slice *out_part,
                                 struct large_value *out_value)
 {
+    struct bytes part;
     struct call call;
     sdb_status status;
 
     if (!txn->snapshot.is_remote) return SDB_NOTFOUND;
     TRY(sdb__call_begin(keyspace->db, txn, REQUEST_PART, &call));
-    sdb__wire_put(call.out, keyspace->tree.id);
-    sdb__wire_put_bytes(call.out, bytes_of(key));
-    sdb__wire_put(call.out, offset);
-    sdb__wire_put(call.out, size);
-    status = sdb__call_run(&call);
+    status = request_part(&call, keyspace, bytes_of(key), offset, size, out_value, &part);
     if (status == SDB_OK) {
         extent_unpin(txn->db->allocator, &txn->value.pinned);
-        out_value->size = sdb__wire_get(&call.in, UINT64_MAX);
-        out_value->checksum = sdb__wire_get(&call.in, UINT64_MAX);
-        status = sdb__buffer_set(txn->db->allocator, &txn->value.copy,
-                                 sdb__wire_get_bytes(&call.in, SDB_VALUE_MAX));
+        status = sdb__buffer_set(txn->db->allocator, &txn->value.copy, part);
         *out_part = slice_of(view(&txn->value.copy));
     }
     return sdb__call_end(&call, status);
@@ -210,7 +239,7 @@ sdb_status sdb__guest_seek(struct scan *scan, enum seek how, const struct bytes 
     scan->leader = NULL;
     scan->remote->is_backward = how == SEEK_BEFORE;
     scan->remote->batch_size = FIRST_BATCH;
-    scan->remote->wants_values = true;
+    scan->remote->wants_values = !scan->omits_values;
     TRY(fetch(scan, how, key));
     return take_entry(scan);
 }
@@ -231,6 +260,8 @@ sdb_status sdb__guest_value(struct scan *scan, struct buffer *large, struct byte
 {
     struct remote_scan *remote = scan->remote;
 
+    *out_value = (struct bytes){NULL, 0};
+    if (scan->omits_values) return SDB_OK;
     remote->wants_values = true;
     if (remote->has_values) {
         *out_value = remote->value;
@@ -238,6 +269,7 @@ sdb_status sdb__guest_value(struct scan *scan, struct buffer *large, struct byte
     }
     remote->rest.at = remote->rest.end; /* the entries after this one come again, with values */
     remote->is_last_batch = false;
+    if (scan->omits_large) return SDB_OK;
     if (!large) large = &remote->spare;
     TRY(sdb__guest_read(scan->keyspace, view(&scan->key), scan->snapshot, large, NULL));
     *out_value = view(large);

@@ -235,9 +235,15 @@ sdb_status sdb__serve_part(struct request *r)
     TRY(sdb__wire_finish(&r->in));
     TRY(sdb__txn_may_read(r->served->txn, keyspace));
     TRY(sdb__read_part(r->served->txn, keyspace, key, offset, (size_t)size, &part, &value));
+    if (!size && value.size && value.size < offset) {
+        value.size = 0;
+        TRY(sdb__txn_get(r->served->txn, keyspace, key, &part, &value.checksum));
+    }
     sdb__wire_put(r->out, value.size);
     sdb__wire_put(r->out, value.checksum);
     sdb__wire_put_bytes(r->out, bytes_of(part));
+    if (!value.size && !value.checksum)
+        sdb__host_cache_value(r, keyspace, bytes_of(key), bytes_of(part));
     return SDB_OK;
 }
 
@@ -273,7 +279,9 @@ static sdb_status list_entries(struct request *r, const struct scan_request *s, 
 
         if (is_past_limit(s, key)) return SDB_END;
         if ((s->flags & SCAN_WITH_VALUES) && !has_value)
-            status = sdb__scan_value(scan, s->flags & SCAN_OMITS_LARGE ? NULL : &r->served->value,
+            status = sdb__scan_value(scan, (s->flags & SCAN_OMITS_LARGE) &&
+                                           sdb__scan_value_is_large(scan) ? NULL
+                                                                          : &r->served->value,
                                      &value);
         if (status != SDB_OK) break;
         sdb__wire_put_bytes(r->out, key);

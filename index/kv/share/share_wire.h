@@ -31,7 +31,8 @@ enum request_op {
     REQUEST_END,     /* commits */
     REQUEST_GET,     /* keyspace, key, wants value -> expiry, value */
     REQUEST_PART,    /* keyspace, key, offset, size -> size of all, its checksum, bytes;
-                        for a value that is stored in its page -> 0, expiry, all bytes */
+                        for a value that is stored in its page -> 0, expiry, all bytes.
+                        With size 0, the owner may send any value smaller than offset that way. */
     REQUEST_SCAN,    /* see host_read.c */
     REQUEST_COUNT,   /* keyspace, lower, has upper, upper -> count */
     REQUEST_WRITE,   /* log operations, up to the end */

@@ -150,7 +150,7 @@ static unsigned get_each(sdb_txn *txn, bool meddles)
     struct getting g = {.meddles = meddles};
 
     for (unsigned i = 0; i <= ROWS; i++) memcpy(keys[i], key_of(i < ROWS ? row_at(i) : 1).data, 8);
-    IS(sdb__get_each(txn, rows, keys, ROWS + 1, expect_row, &g), SDB_NOTFOUND);
+    IS(sdb__get_each(txn, rows, keys, ROWS + 1, false, expect_row, &g), SDB_NOTFOUND);
     return g.count;
 }
 
@@ -198,11 +198,11 @@ START_TEST(rows_that_are_neighbours_get_their_own_values)
     }
     OK(sdb_txn_commit(txn));
     txn = kv_begin(db, SDB_TXN_READ);
-    OK(sdb__get_each(txn, rows, keys, count, expect_own_number, &got));
+    OK(sdb__get_each(txn, rows, keys, count, false, expect_own_number, &got));
     ck_assert_uint_eq(got, count);
     memcpy(keys[0], key_of(FIRST / 97 * 97 + 96).data, 8);
     memcpy(keys[1], key_of(FIRST / 97 * 97 + 97).data, 8);
-    IS(sdb__get_each(txn, rows, keys, 2, expect_own_number, &got), SDB_NOTFOUND);
+    IS(sdb__get_each(txn, rows, keys, 2, false, expect_own_number, &got), SDB_NOTFOUND);
     ck_assert_uint_eq(got, count + 1);
     sdb_txn_abort(txn);
 }

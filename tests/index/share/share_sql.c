@@ -238,12 +238,34 @@ START_TEST(guest_creates_one_table_many_times_in_a_transaction)
 }
 END_TEST
 
+START_TEST(guest_reads_parts_of_large_rows)
+{
+    enum { ROW_BYTES = 1000000 };
+    sdb_stats before = {.size = sizeof before}, after = before;
+
+    open_all();
+    share_run(sqls[0], "PRAGMA inline_values = 1; CREATE TABLE v(data BLOB, n); INSERT INTO v "
+              "VALUES (zeroblob(1000000), 1), (zeroblob(9000), 2), (x'00', 3)");
+    close_all();
+    open_all();
+    OK(sdb_stat(dbs[0], &before));
+    ck_assert_int_eq(share_number(sqls[1], "SELECT sum(n * length(data)) FROM v"), 1018003);
+    ck_assert_int_eq(share_number(sqls[1], "SELECT count(*) FROM v"), 3);
+    ck_assert_int_eq(share_number(sqls[1], "SELECT sum((SELECT n FROM v WHERE rowid = value)) "
+                                           "FROM generate_series(1, 4)"), 6);
+    OK(sdb_stat(dbs[0], &after));
+    ck_assert_uint_lt(after.bytes_read - before.bytes_read, ROW_BYTES / 2);
+    close_all();
+}
+END_TEST
+
 TCase *share_sql_case(void)
 {
     TCase *tcase = share_case("sql");
 
     tcase_add_test(tcase, schema_changes_and_data_version_are_seen);
     tcase_add_test(tcase, guest_creates_one_table_many_times_in_a_transaction);
+    tcase_add_test(tcase, guest_reads_parts_of_large_rows);
     tcase_add_test(tcase, guest_spills_sorts_and_scans_in_parallel);
     tcase_add_test(tcase, attached_databases_commit_together_or_not_at_all);
     tcase_add_loop_test(tcase, models_take_writes_from_all_handles, 0,

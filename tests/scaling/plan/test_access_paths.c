@@ -449,13 +449,14 @@ static const char *const outlines[][2] = {
     {"SELECT b, t FROM f WHERE id = 3", "NULL|NULL"},
     {"SELECT sum(id) FROM f", "10"}};
 
-static struct io *open_large_row(void)
+static struct io *open_large_row(bool is_inline)
 {
     const sdb_options options = kv_options(4096);
     struct io *io = kv_disk(1);
 
     db = kv_open(io, &options);
     OK(sdb_sql_open(db, NULL, &sql));
+    if (is_inline) DO("PRAGMA inline_values = 1");
     DO("CREATE TABLE f(b BLOB, n); INSERT INTO f VALUES(CAST(printf('%.*c', 1000000, 'a') || 'xyz' "
        "AS BLOB), 2.5)");
     OK(sdb_checkpoint(db));
@@ -480,7 +481,7 @@ static void expect_blob_end(sdb_blob *blob, const char *expected)
 
 START_TEST(a_blob_handle_reads_only_its_range)
 {
-    struct io *io = open_large_row();
+    struct io *io = open_large_row(_i);
     const uint64_t before = kv_stats(db).bytes_read;
     sdb_blob *reader, *writer;
     sdb_sql *other;
@@ -505,7 +506,7 @@ END_TEST
 START_TEST(a_partial_read_detects_damage)
 {
     static char middle[900000];
-    struct io *io = open_large_row();
+    struct io *io = open_large_row(_i);
     sdb_blob *blob;
 
     OK(sdb__sim_flip(io, KV_PATH, 500000, 1));
@@ -516,12 +517,12 @@ START_TEST(a_partial_read_detects_damage)
 }
 END_TEST
 
-START_TEST(a_large_value_in_its_row_is_read_whole)
+START_TEST(a_row_without_block_checksums_is_read_whole)
 {
     static uint8_t bytes[1000003];
     const struct value values[] = {value_blob(bytes, sizeof bytes), value_real(2.5)};
     const sdb_slice key = {"\x80\0\0\0\0\0\0\x01", 8};
-    struct io *io = open_large_row();
+    struct io *io = open_large_row(false);
     struct buffer record = {0};
     sdb_keyspace *rows;
     sdb_blob *blob;
@@ -550,8 +551,9 @@ START_TEST(length_and_typeof_do_not_read_large_blobs)
     db = kv_open(io, &options);
     OK(sdb_sql_open(db, NULL, &sql));
     (void)snprintf(text, sizeof text, "CREATE TABLE f(id INTEGER PRIMARY KEY, b, t, c BLOB) %s",
-                   kinds[_i]);
+                   kinds[_i % 3]);
     DO(text);
+    if (_i >= 3) DO("PRAGMA inline_values = 1");
     DO("BEGIN; INSERT INTO f VALUES(1, zeroblob(300000), hex(zeroblob(9000)), zeroblob(200000)), "
        "(2, x'01020304', 'x', NULL), (3, NULL, NULL, zeroblob(300001)), (4, 'hello', 7, 8)");
     GIVES(outlines[0][0], outlines[0][1]);
@@ -602,10 +604,10 @@ int main(void)
     tcase_add_loop_test(crossed, they_read_few_rows_in_every_state, 1, COUNT(states));
     suite_add_tcase(suite, crossed);
     tcase_set_timeout(blobs, 120);
-    tcase_add_test(blobs, a_blob_handle_reads_only_its_range);
-    tcase_add_test(blobs, a_partial_read_detects_damage);
-    tcase_add_test(blobs, a_large_value_in_its_row_is_read_whole);
-    tcase_add_loop_test(blobs, length_and_typeof_do_not_read_large_blobs, 0, 3);
+    tcase_add_loop_test(blobs, a_blob_handle_reads_only_its_range, 0, 2);
+    tcase_add_loop_test(blobs, a_partial_read_detects_damage, 0, 2);
+    tcase_add_test(blobs, a_row_without_block_checksums_is_read_whole);
+    tcase_add_loop_test(blobs, length_and_typeof_do_not_read_large_blobs, 0, 6);
     suite_add_tcase(suite, blobs);
     return suite_run(suite);
 }
