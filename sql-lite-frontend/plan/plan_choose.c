@@ -400,7 +400,9 @@ bool sdb__from_part_terms(const struct from *f, unsigned i, const struct part *p
 
 static uint64_t column_bit(const struct expr *x)
 {
-    if (x) x = sdb__from_unconverted(x);
+    const struct expr *tried = x ? sdb__from_tried_column(x) : NULL;
+
+    if (x) x = tried ? tried : sdb__from_unconverted(x);
     return x && x->kind == EXPR_COLUMN ? UINT64_C(1) << (x->column & 63) : 0;
 }
 

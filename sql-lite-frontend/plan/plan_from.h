@@ -346,6 +346,8 @@ struct later_part *sdb__later_parts(const struct from *f, unsigned i, const stru
 void sdb__from_spelled(const struct from *f, unsigned i, bool with_lists, struct choice *c);
 /* The column below such a conversion, or else `x` without COLLATE. */
 const struct expr *sdb__from_unconverted(const struct expr *x);
+/* The plain column of TRY_CAST(column AS TIME) or AS INTERVAL; NULL for any other expression. */
+const struct expr *sdb__from_tried_column(const struct expr *x);
 /* What such a path spends on seeks for one key, in an index of so many rows. */
 double sdb__spelled_cost(const struct from *f, unsigned i, const struct choice *c, double rows);
 /* A bound of path `c`, which can be planned beside the term that it comes from. */

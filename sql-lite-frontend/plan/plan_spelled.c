@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/ops/scan.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/types/type_operand.h"
+#include "sql-lite-frontend/types/typed_expr.h"
 
 enum {
     UUID_SEEKS = 8,
@@ -63,6 +64,37 @@ static bool meets_cast_number(const struct from *f, const struct expr *column, e
            !sdb__from_needs(f, known);
 }
 
+const struct expr *sdb__from_tried_column(const struct expr *x)
+{
+    const struct expr *input;
+
+    if (x->strict.type != STRICT_TIME && x->strict.type != STRICT_INTERVAL) return NULL;
+    x = sdb__expr_without_wrapper(x);
+    if (x->kind != EXPR_CALL || x->function != &sdb__typed_ops[TYPED_TRY_CAST]) return NULL;
+    input = x->list.first->expr;
+    return input->kind == EXPR_COLUMN && !strict_is_own(input->strict) ? input : NULL;
+}
+
+/* The spelling of `TRY_CAST(column AS type) = constant`, or none. It moves *x to the column. */
+static enum spelling tried_cast_spelling(const struct from *f, const struct expr **x,
+                                         const struct spelled_term *t)
+{
+    const struct expr *column = sdb__from_tried_column(*x);
+
+    if (!column || t->op != OP_EQ || t->known->strict.type != (*x)->strict.type ||
+        sdb__from_needs(f, t->known))
+        return SPELLING_NONE;
+    *x = column;
+    return t->known->strict.type == STRICT_TIME ? SPELLING_TIME_OF_DAY : SPELLING_INTERVAL;
+}
+
+static bool is_collation_of(enum spelling spelling, enum ordered_text collation)
+{
+    if (spelling == SPELLING_DECIMAL) return collation == ORDERED_DECIMAL;
+    if (spelling == SPELLING_INTERVAL) return collation == ORDERED_INTERVAL;
+    return collation == ORDERED_BYTES || collation == ORDERED_TIMESTAMP;
+}
+
 static bool read_spelled_term(const struct from *f, unsigned i, const struct part *part,
                               const struct term *term, struct spelled_term *out)
 {
@@ -73,21 +105,19 @@ static bool read_spelled_term(const struct from *f, unsigned i, const struct par
         return false;
     for (int side = 0; side < 2; side++) {
         const struct expr *column = side ? x->right : x->left;
-        enum ordered_text collation;
         bool is_number;
 
         *out = (struct spelled_term){sdb__operand_spelling(column, &column),
                                      side ? turned((enum expr_op)x->op) : (enum expr_op)x->op,
                                      side ? x->left : x->right};
+        if (!out->spelling) out->spelling = tried_cast_spelling(f, &column, out);
         is_number = !out->spelling && meets_cast_number(f, column, out->op, out->known);
         if (is_number) out->spelling = SPELLING_JSON_NUMBER; /* which has all of SQL's spellings */
         if (!out->spelling || term->sides[!side] & ~f->placed ||
             sdb__from_column(column, f->sources[i]) != part->column)
             continue;
-        collation = sdb__compare_collation(x->left, x->right);
-        return (out->spelling == SPELLING_DECIMAL
-                    ? collation == ORDERED_DECIMAL
-                    : is_number || collation == ORDERED_BYTES || collation == ORDERED_TIMESTAMP) &&
+        return (is_number ||
+                is_collation_of(out->spelling, sdb__compare_collation(x->left, x->right))) &&
                can_search(out, part, column) && can_repeat(f, out->known);
     }
     return false;

@@ -184,6 +184,62 @@ static void judge_time(const struct key_walk *w)
     judge_whole_time(w);
 }
 
+/* ---- times of day and intervals ----------------------------------------------------------- */
+
+/* Rules out the keys that share the first `at` bytes, unless they continue with `wanted`. */
+static bool allow_clock_field(const struct key_walk *w, size_t at, int64_t wanted)
+{
+    const char digits[] = {(char)('0' + wanted / 10), (char)('0' + wanted % 10)};
+
+    rule_out(w, at);
+    /* No allowed suffix may begin with another one, as "00" does with "0". */
+    return (wanted > 0 && allow_suffix(w, at, digits, 2)) ||
+           (wanted < 10 && allow_suffix(w, at, digits + 1, 1));
+}
+
+/* A timestamp also converts to a time of day, so keys that do not begin with an hour are taken. */
+static void judge_time_of_day(const struct key_walk *w)
+{
+    const int64_t seconds = w->search->lower.time.seconds;
+    const int64_t wanted[] = {seconds / 3600, seconds / 60 % 60, seconds % 60};
+    size_t at = 1;
+
+    while (ascii_is_space(byte_at(w, at))) at++;
+    for (size_t f = 0; f < sizeof wanted / sizeof *wanted; f++, at++) {
+        const size_t start = at;
+        int64_t field = 0;
+
+        if (f && !allow_clock_field(w, at, wanted[f])) return;
+        for (; at < start + 2 && ascii_is_digit(byte_at(w, at)); at++)
+            field = 10 * field + byte_at(w, at) - '0';
+        if (!f && byte_at(w, at) != ':') return;
+        if (field != wanted[f]) rule_out(w, at + 1);
+        if (field != wanted[f] || byte_at(w, at) != ':') return;
+    }
+}
+
+/* False: the text is no interval. */
+static bool read_interval_key(const struct value *text, void *key)
+{
+    char stored[INTERVAL_TEXT_MAX];
+    struct interval span;
+
+    if (text->type != VALUE_TEXT || !sdb__interval_parse(text->data, text->size, &span))
+        return false;
+    sdb__ordered_interval((const uint8_t *)stored, sdb__interval_write(span, stored), key);
+    return true;
+}
+
+static void judge_interval(const struct key_walk *w)
+{
+    uint8_t key[ORDERED_INTERVAL_SIZE];
+    struct value text;
+
+    if (read_whole_text(w, &text) && read_interval_key(&text, key) &&
+        memcmp(key, w->search->lower.text, sizeof key) != 0)
+        rule_out(w, w->end + 2);
+}
+
 /* ---- UUIDs -------------------------------------------------------------------------------- */
 
 /* A UUID may follow white space, be in braces, and have either case and hyphens anywhere. */
@@ -315,6 +371,10 @@ static void set_bound(struct spelled_bound *bound, enum spelling spelling, const
     if (spelling == SPELLING_UUID) {
         bound->is_known = is_stored_uuid(v);
         if (bound->is_known) memcpy(bound->text, v->data, v->size);
+    } else if (spelling == SPELLING_TIME_OF_DAY) {
+        bound->is_known = sdb__time_of_day_parse(v->data, v->size, &bound->time);
+    } else if (spelling == SPELLING_INTERVAL) {
+        bound->is_known = read_interval_key(v, bound->text);
     } else {
         assert(spelling == SPELLING_TIMESTAMP || spelling == SPELLING_DATE);
         bound->is_known = is_stored_time(v) && sdb__time_literal_read(v, &bound->time);
@@ -427,6 +487,7 @@ void sdb__spelled_equal(struct spelled_search *s, enum spelling spelling, const 
 void sdb__spelled_between(struct spelled_search *s, enum spelling spelling,
                           const struct value *lower, const struct value *upper)
 {
+    assert(spelling != SPELLING_TIME_OF_DAY && spelling != SPELLING_INTERVAL);
     *s = (struct spelled_search){.spelling = spelling};
     set_other_scalar(s, &(struct value){.type = VALUE_NULL});
     if (is_numeric(spelling)) {
@@ -449,6 +510,10 @@ static void judge_text(const struct key_walk *w)
     } else if (s->spelling == SPELLING_UUID) {
         judge_uuid_bound(w, &s->lower, false);
         judge_uuid_bound(w, &s->upper, true);
+    } else if (s->spelling == SPELLING_TIME_OF_DAY) {
+        judge_time_of_day(w);
+    } else if (s->spelling == SPELLING_INTERVAL) {
+        judge_interval(w);
     } else if (s->spelling != SPELLING_BOOLEAN) {
         judge_time(w);
     }

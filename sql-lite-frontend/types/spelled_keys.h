@@ -10,7 +10,8 @@
  * Invariant: no key is skipped for which the comparison is true or raises an error.
  * Costs: a few seeks for each level at which the keys branch. A time can end in a UTC offset, so
  * its search also covers a day on either side: an equality with a few seeks for each minute that
- * has keys, and a range by reading those keys.
+ * has keys, and a range by reading those keys. An interval is a sum of terms, so no prefix rules it
+ * out: its search takes a seek for each distinct text.
  */
 #ifndef SDB_SQL_TYPES_SPELLED_KEYS_H
 #define SDB_SQL_TYPES_SPELLED_KEYS_H
@@ -21,7 +22,7 @@
 /* What the keys are converted to. */
 enum spelling {
     SPELLING_NONE, SPELLING_TIMESTAMP, SPELLING_DATE, SPELLING_UUID, SPELLING_JSON_NUMBER,
-    SPELLING_BOOLEAN, SPELLING_DECIMAL
+    SPELLING_BOOLEAN, SPELLING_DECIMAL, SPELLING_TIME_OF_DAY, SPELLING_INTERVAL
 };
 
 enum { SPELLED_TEXT_MAX = 40, SPELLED_KEY_MAX = 96 };
@@ -29,7 +30,7 @@ enum { SPELLED_TEXT_MAX = 40, SPELLED_KEY_MAX = 96 };
 struct spelled_bound {
     bool is_known; /* otherwise this side is open */
     struct datetime time;
-    char text[SPELLED_TEXT_MAX]; /* a UUID, the leading digits of a number, or a number's key */
+    char text[SPELLED_TEXT_MAX]; /* a UUID, a number's leading digits, or the key of a value */
     size_t key_size;
 };
 
@@ -62,7 +63,7 @@ struct spelled_move {
 /* Begins a search for keys that equal `v`. `is_folded`: the index has them in lower case. */
 void sdb__spelled_equal(struct spelled_search *s, enum spelling spelling, const struct value *v,
                         bool is_folded);
-/* Begins a search for a range, but not of JSON numbers. Either bound may be NULL. */
+/* Begins a search for a range of timestamps, UUIDs or numbers. Either bound may be NULL. */
 void sdb__spelled_between(struct spelled_search *s, enum spelling spelling,
                           const struct value *lower, const struct value *upper);
 /*

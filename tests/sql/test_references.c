@@ -322,6 +322,8 @@ static const struct {
     {"DECIMAL(6, 2)", "5", "ANY", "(5), (5.0), ('5.000')"},
     {"DATE", "'2024-05-01'", "TEXT", "('2024-05-01'), ('2024-05-01 00:00:00')"},
     {"TIME", "'10:00'", "TEXT", "('10:00'), ('10:00:00')"},
+    {"TIME", "'09:05'", "ANY", "('9:5'), (' 09:05:0.0 '), ('2024-05-01 11:05+02:00')"},
+    {"INTERVAL", "'1 day'", "TEXT", "('1 day'), ('24:00'), ('2 Days -1440 min'), ('-1 d ago')"},
     {"UUID", "'aaaaaaaa-0000-4000-8000-000000000001'", "TEXT",
      "('AAAAAAAA-0000-4000-8000-000000000001')"}};
 
@@ -390,6 +392,31 @@ START_TEST(a_cascade_uses_the_index_of_a_child_of_another_type)
     DO("DELETE FROM p WHERE rowid = 3");
     sdb_sql_on_progress(sql, NULL, NULL);
     ck_assert_uint_lt(with_index, without_index);
+}
+END_TEST
+
+/* A parent's type, and the text of its key number `value`. */
+static const char *const clock_keys[][2] = {
+    {"TIME", "printf('%02d:%02d:00', value % 20, value % 100 / 20)"},
+    {"INTERVAL", "(value % 100) || ' days'"}};
+
+START_TEST(a_cascade_uses_the_index_of_a_text_child_of_a_time_or_interval)
+{
+    unsigned with_index = 0, without_index = 0;
+
+    DO(formatted("CREATE TABLE p(k %s PRIMARY KEY) STRICT; CREATE TABLE c(k %s REFERENCES p ON "
+                 "DELETE CASCADE); CREATE INDEX i ON c(k)", clock_keys[_i / 2][0],
+                 _i % 2 ? "TEXT" : ""));
+    DO(formatted("INSERT INTO p SELECT %s FROM generate_series(1, 100); INSERT INTO c SELECT %s "
+                 "FROM generate_series(1, 20000)", clock_keys[_i / 2][1], clock_keys[_i / 2][1]));
+    sdb_sql_on_progress(sql, count_call, &with_index);
+    DO("DELETE FROM p WHERE rowid = 2");
+    sdb_sql_on_progress(sql, NULL, NULL);
+    GIVES("DROP INDEX i; SELECT count(*) FROM c", "19800");
+    sdb_sql_on_progress(sql, count_call, &without_index);
+    DO("DELETE FROM p WHERE rowid = 3");
+    sdb_sql_on_progress(sql, NULL, NULL);
+    ck_assert_uint_lt(with_index, without_index / 2);
 }
 END_TEST
 
@@ -531,6 +558,8 @@ int main(void)
     tcase_add_test(cases, a_composite_key_converts_each_column);
     tcase_add_loop_test(cases, a_cascade_uses_the_index_of_a_child_of_another_type, 0,
                         COUNT_OF(indexed_types));
+    tcase_add_loop_test(cases, a_cascade_uses_the_index_of_a_text_child_of_a_time_or_interval, 0,
+                        2 * COUNT_OF(clock_keys));
     tcase_add_loop_test(cases, a_cascade_searches_each_column_of_a_child_of_other_types, 0,
                         COUNT_OF(composite_keys));
     tcase_add_test(cases, a_standard_table_gets_its_default);

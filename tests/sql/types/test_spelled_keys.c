@@ -82,6 +82,28 @@ static void spell_boolean(char *to, bool is_stored)
     else spell_number(to, false);
 }
 
+static void spell_time_of_day(char *to, bool is_stored)
+{
+    static const int hours[] = {0, 1, 9, 10, 23, 24}, parts[] = {0, 0, 0, 1, 5, 10, 59};
+    static const char *const clocks[] = {"%02d:%02d:%02d", "%d:%d:%d",      " %02d:%d",
+                                         "%d:%02d\t",     "%d:%02d:%d.00", "%02d:%d:%02d.5",
+                                         "2024-05-01 %02d:%02d:%02d"};
+    const int hour = PICK(hours), minute = PICK(parts), second = PICK(parts);
+
+    (void)snprintf(to, PART_MAX, is_stored ? *clocks : PICK(clocks), hour, hour < 24 ? minute : 0,
+                   hour < 24 ? second : 0);
+}
+
+static void spell_interval(char *to, bool is_stored)
+{
+    static const char *const stored[] = {"1 day", "1 month", "00:30:00", "-2 days", "00:00:00"};
+    static const char *const others[] = {"24 HOURS", " 30 d ", "0.5h", "2 days ago", "0 s", "0:30",
+                                         "1 mon -29 days", "48:00 ago", "1 week", "1 day 1 us"};
+
+    (void)snprintf(to, PART_MAX, "%s",
+                   is_stored || !random_below(&seed, 3) ? PICK(stored) : PICK(others));
+}
+
 /* Changes, drops or appends a character. */
 static void damage(char *text)
 {
@@ -160,6 +182,24 @@ START_TEST(an_index_finds_what_a_scan_finds)
         check_query(conditions[i], "s, typeof(s)");
         if (kind->spell != spell_boolean) check_query(conditions[i], "s DESC");
     }
+}
+END_TEST
+
+START_TEST(an_index_finds_what_a_tried_cast_finds)
+{
+    static const struct kind tried[] = {{"TIME", "", "", spell_time_of_day},
+                                        {"INTERVAL", "", "TEXT", spell_interval}};
+    const struct kind *kind = &tried[(unsigned)_i % COUNT_OF(tried)];
+    char condition[TEXT_MAX], query[QUERY_MAX];
+
+    seed = suite_seed("spelled keys", 1) + (unsigned)_i;
+    fill(kind, indexes[(unsigned)_i / COUNT_OF(tried) % COUNT_OF(indexes)], _i % 3 != 0);
+    (void)snprintf(condition, sizeof condition, "TRY_CAST(s AS %s) = v", kind->type);
+    check_query(condition, "s, typeof(s)");
+    check_query(condition, "s DESC");
+    (void)snprintf(query, sizeof query, "EXPLAIN QUERY PLAN SELECT (SELECT count(*) FROM t "
+                   "INDEXED BY i WHERE g = 0 AND %s) FROM k", condition);
+    ck_assert_ptr_nonnull(strstr(sql_rows(sql, query), "s=?"));
 }
 END_TEST
 
@@ -245,6 +285,8 @@ int main(void)
     tcase_add_checked_fixture(cases, open_memory, close_memory);
     tcase_add_loop_test(cases, an_index_finds_what_a_scan_finds, 0,
                         (int)(COUNT_OF(kinds) * COUNT_OF(indexes) * suite_count(1, 12)));
+    tcase_add_loop_test(cases, an_index_finds_what_a_tried_cast_finds, 0,
+                        (int)(2 * COUNT_OF(indexes) * suite_count(2, 24)));
     tcase_add_test(cases, a_comparison_with_a_typed_value_reads_few_rows);
     tcase_add_test(cases, a_range_still_refuses_what_is_not_a_time);
     suite_add_tcase(suite, cases);
