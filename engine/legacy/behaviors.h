@@ -37,6 +37,10 @@ enum { IN_0_3 = 1, IN_0_4_0 = 2 };
     X(LEGACY_IMPLICIT_RECURSION, "implicit_recursion", IN_0_3 | IN_0_4_0)                          \
     /* execution */                                                                                \
     X(LEGACY_JOIN_ROW_ORDER, "join_row_order", IN_0_3)                                             \
+    X(LEGACY_TIE_ORDER, "tie_order", IN_0_4_0)                                                     \
+    X(LEGACY_SUM_ORDER, "sum_order", IN_0_4_0)                                                     \
+    X(LEGACY_COMMITTED_ESTIMATES, "committed_estimates", IN_0_4_0)                                 \
+    X(LEGACY_RATE_ACROSS_TAGS, "rate_across_tags", IN_0_4_0)                                       \
     X(LEGACY_REPEATED_CALLS, "repeated_calls", IN_0_3)                                             \
     X(LEGACY_OPEN_GROUPS, "open_groups", IN_0_3)                                                   \
     X(LEGACY_RATE_OF_TEXT, "rate_of_text", IN_0_3 | IN_0_4_0)                                      \

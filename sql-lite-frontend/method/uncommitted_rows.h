@@ -4,7 +4,7 @@
  *
  * Storage counts only committed keys. So a connection counts the rows that its statements insert
  * and delete, and keys are sampled in the transaction's write set if most of them are there.
- * A rollback to a savepoint does not lower the counts. Only the speed of plans depends on them.
+ * A rollback to a savepoint does not lower the counts. Only plans depend on them.
  */
 #ifndef SDB_SQL_METHOD_UNCOMMITTED_ROWS_H
 #define SDB_SQL_METHOD_UNCOMMITTED_ROWS_H

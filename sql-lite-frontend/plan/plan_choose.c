@@ -44,6 +44,24 @@ static bool keeps_column(const struct expr *column, const struct expr *other)
     return mine >= AFFINITY_NUMERIC || mine == compared || compared <= AFFINITY_BLOB;
 }
 
+/*
+ * Whether a term compares a TEXT column with one without a type, in a SELECT that must return its
+ * rows in the order of the releases that had no search for such a term.
+ */
+static bool must_not_reorder(const struct from *f, const struct expr *x, const struct expr *known)
+{
+    return x->kind == EXPR_BINARY && sdb__expr_affinity(known) == AFFINITY_BLOB &&
+           sdb__expr_affinity(known == x->left ? x->right : x->left) == AFFINITY_TEXT && f->core &&
+           !f->core->only_exists && sdb__plan_keeps_row_order(f->planner, f->core);
+}
+
+/* Whether a search for one value of the next key part returns rows in the table's order. */
+static bool keeps_table_order(const struct from *f, const struct choice *c, enum expr_op op)
+{
+    return f->count == 1 && (op == OP_EQ || op == OP_IS) &&
+           (!c->index || c->equal_count + 1 == c->index->count);
+}
+
 /* Is it what an index has: the expression `part`, or if that is NULL a column? */
 static bool is_part(const struct expr *x, const struct source *source, int column,
                     const struct expr *part)
@@ -93,7 +111,8 @@ static bool take_list(const struct from *f, unsigned i, const struct part *part,
             !(list->keeps_table_order && c->index && !c->equal_count) &&
             (!best || list->values->among_rows < best->values->among_rows) &&
             known_side(f, &list->equation, i, part ? part->column : ROWID, own,
-                       part ? sdb__collate_part(f->planner->schema, part) : -1, &op))
+                       part ? sdb__collate_part(f->planner->schema, part) : -1, &op) &&
+            !must_not_reorder(f, list->equation.expr, list->equation.expr->right))
             best = list;
     if (!best) return false;
     c->equal[c->equal_count] = best->equation.expr->right;
@@ -131,7 +150,7 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
             c->pattern_by = &f->terms[t];
         }
         known = known_side(f, &f->terms[t], i, column, own, collation, &op);
-        if (!known) continue;
+        if (!known || (must_not_reorder(f, x, known) && !keeps_table_order(f, c, op))) continue;
         if (op == OP_EQ || op == OP_IS) {
             c->is |= (uint32_t)(op == OP_IS) << c->equal_count;
             c->equal[c->equal_count] = known;

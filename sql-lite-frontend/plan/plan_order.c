@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/plan/plan_method.h"
@@ -93,8 +94,9 @@ static struct match whole_if(struct match m, bool whole)
 }
 
 /* Can the scan move the NULLs of key part `at`, if the path has any? */
-static bool place_nulls(const struct choice *c, unsigned at, struct match *m)
+static bool place_nulls(const struct from *f, const struct choice *c, unsigned at, struct match *m)
 {
+    if (m->parts > c->equal_count && legacy(f->planner->run->sql, LEGACY_TIE_ORDER)) return false;
     if (at == c->equal_count && (c->lower || c->upper || c->pattern || c->not_null)) return true;
     if (c->pattern || c->converts || at >= PARTS_MOST) return false;
     m->nulls |= (uint16_t)(1u << at);
@@ -146,7 +148,7 @@ static struct match match_each(const struct from *f, unsigned i, const struct ch
         if (!is_item(f, i, part, o)) return m;
         turned = o->descending != (part && part->descending);
         if ((m.parts > c->equal_count && turned != m.backwards) || (turned && c->pattern)) return m;
-        if (moves_nulls(table, part, o) && ((own && at >= own) || !place_nulls(c, at, &m)))
+        if (moves_nulls(table, part, o) && ((own && at >= own) || !place_nulls(f, c, at, &m)))
             return m;
         m.backwards = turned;
         m.parts++;
@@ -264,6 +266,7 @@ static void consider(const struct from *f, unsigned i, struct index *index, bool
     c.order.moved_nulls = m.nulls;
     c.limits_each = c.lists != 0;
     if (!m.whole && (c.lists || !is_presorted(core, &c, &m))) return;
+    if (c.lists && m.nulls && legacy(f->planner->run->sql, LEGACY_TIE_ORDER)) return;
     if (c.visited > s->max_visited) return;
     left = fmin(s->chosen->rows, c.rows); /* by the rest of WHERE */
     if (f->count > 1) left *= select_keeps_rows(core) ? f->yield : fmin(f->yield, 1);

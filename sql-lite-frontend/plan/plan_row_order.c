@@ -11,8 +11,9 @@
  * One test serves GROUP BY and each kind of ORDER BY: the order does not show in an expression
  * that has the same value in all rows with equal keys.
  *
- * What does not count: the rounding of a sum, and whether 1 or 1.0 stands for both.
+ * What does not count: whether 1 or 1.0 stands for both, and by default the rounding of a sum.
  */
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/collate.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -215,15 +216,22 @@ bool sdb__select_shows_row_order(const struct select *core)
 
 bool sdb__plan_keeps_row_order(const struct planner *planner, const struct select *core)
 {
-    return !planner->run->sql->pragmas.allows_any_order && sdb__select_shows_row_order(core);
+    const struct sdb_sql *sql = planner->run->sql;
+
+    if (sql->pragmas.allows_any_order) return false;
+    return ((core->aggregates || core->windowed) && core->from.count > 1 &&
+            legacy(sql, LEGACY_SUM_ORDER)) ||
+           sdb__select_shows_row_order(core);
 }
 
 bool sdb__from_keeps_released_order(const struct from *f)
 {
     const struct select *core = f->core;
 
-    return core && !core->only_exists && !from_is_top_n(f) &&
-           (!core->order.count || core->before || core->aggregates || core->group.count) &&
+    if (!core || core->only_exists) return false;
+    return (legacy(f->planner->run->sql, LEGACY_TIE_ORDER) ||
+            (!from_is_top_n(f) &&
+             (!core->order.count || core->before || core->aggregates || core->group.count))) &&
            sdb__plan_keeps_row_order(f->planner, core);
 }
 

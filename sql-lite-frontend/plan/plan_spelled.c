@@ -7,8 +7,10 @@
 #include <math.h>
 
 #include "engine/base/mutant.h"
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/ops/scan.h"
 #include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/plan_sources.h"
 #include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 
@@ -162,7 +164,8 @@ void sdb__from_spelled(const struct from *f, unsigned i, bool with_lists, struct
             take_equality(c, &t, term);
             return;
         }
-        take_bound(c, &t, term);
+        if (!legacy(f->planner->run->sql, LEGACY_TIE_ORDER) || !sdb__from_keeps_released_order(f))
+            take_bound(c, &t, term);
     }
     for (const struct key_list *list = with_lists ? f->lists : NULL; list; list = list->next) {
         if (list->equation.sides[0] != UINT64_C(1) << i || f->terms[list->origin].done ||
