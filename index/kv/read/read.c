@@ -330,27 +330,6 @@ sdb_status sdb__key_judge(sdb_slice key)
     return FAIL(SDB_LIMIT, "a key can have at most %u bytes, got %zu", SDB_KEY_MAX, key.size);
 }
 
-/* The value of a key that the transaction has merged into. */
-static sdb_status get_merged(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key,
-                             uint64_t *out_expiry)
-{
-    uint32_t id = keyspace->tree.id;
-    struct buffer *value = &txn->value.copy;
-    sdb_status status = SDB_NOTFOUND;
-    struct bytes base;
-    bool needs;
-
-    TRY(sdb__merge_needs_base(&txn->writes, id, key, &needs));
-    if (needs) {
-        status = sdb__read_entry(keyspace, key, &txn->snapshot, txn->snapshot.now_ms, value,
-                                 out_expiry);
-        if (status < SDB_OK) return status;
-        reads_add_key(&txn->reads, id, key);
-    }
-    base = view(value);
-    return sdb__merge_own(txn, keyspace, key, status == SDB_OK ? &base : NULL, value, out_expiry);
-}
-
 /* Frees txn->value for the next read. The last value stays, because the key may lie in it. */
 static inline void rotate_values(sdb_txn *txn)
 {
@@ -378,7 +357,7 @@ static sdb_status get_in_txn(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key
         TRY(status);
         if (op_is_gone(&op, txn_now_ms(txn))) return SDB_NOTFOUND;
         if (op.code == OP_MERGE)
-            TRY(get_merged(txn, keyspace, bytes_of(key), &op.time));
+            TRY(sdb__read_merged(txn, keyspace, bytes_of(key), &op.time));
         else /* it may move or be spilled while it is lent out */
             TRY(sdb__buffer_set(txn->db->allocator, &txn->value.copy, op.value));
         *out_value = slice_of(view(&txn->value.copy));

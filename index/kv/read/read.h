@@ -50,6 +50,10 @@ SDB_MUST_USE sdb_status sdb__read_pinned(sdb_keyspace *keyspace, struct bytes ke
                                          const struct snapshot *snapshot, bool omits_large,
                                          struct read_value *value, uint64_t *out_expiry);
 
+/* Computes in txn->value.copy the value of a key that the transaction has merged into. */
+SDB_MUST_USE sdb_status sdb__read_merged(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key,
+                                         uint64_t *out_expiry);
+
 /* sdb_get, and (NULL: not asked) the value's expiry, 0 for none. */
 SDB_MUST_USE sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
                                      sdb_slice *out_value, uint64_t *out_expiry);

@@ -5,7 +5,7 @@
  * Idea: a reference to a chunked value has its type and size, the outline (schema/chunks.h). If a
  *   query needs no more, its scan returns stand-ins for such values (ops/scan_chunks.c), and for
  *   those inside a large row (ops/scan_large_rows.c). Where length() or octet_length() is asked
- *   for, each blob becomes a blob that contains its size, and those calls are compiled to decode it.
+ *   for, each blob becomes a blob that contains its size, and those calls are compiled to read it.
  * Invariants: I1 no stand-in reaches any other expression.
  * Not here: length() of text, which counts characters; columns after the 64th.
  */
