@@ -342,6 +342,7 @@ include tests/wal/local.am
 include tests/bench/local.am
 include tests/cli/local.am
 include tests/sql/damage/local.am
+include tests/sql/releases/local.am
 include tests/examples/local.am
 include tests/compat/local.am
 include tests/safety/local.am
