@@ -74,7 +74,8 @@ struct writer {
     const struct table *sequences; /* AUTOINCREMENT: sqlite_sequence, and the table's row in it */
     struct stored_sequence sequence;
     bool knows_sequence;         /* that is current for as long as the table's knows_last is */
-    struct old_rules *old_rules; /* NULL: it cannot maintain stale results (stale_results.h) */
+    struct old_rules *old_rules; /* checks rows for the stale results that it can maintain */
+    uint8_t awaited_version;     /* of those (stale_results.h); 0: it cannot maintain any */
     bool keeps_old_results;      /* the running statement does so */
     /* By column. An old value that is chunked, and that nothing reads, may be a stand-in. */
     bool *reads;                 /* an expression does; see sdb__writer_note_reads */

@@ -161,7 +161,7 @@ static int stored_semantics(const struct value fields[FIELDS], int semantics_nee
 {
     const int version = (int)sdb__value_integer(&fields[FIELD_SEMANTICS]);
 
-    return semantics_needed == SEMANTICS_COMPARISONS && version < semantics_needed &&
+    return semantics_needed >= SEMANTICS_COMPARISONS && version < semantics_needed &&
                    sdb__value_integer(&fields[FIELD_DUPLICATES]) ? -1 : version;
 }
 
@@ -480,8 +480,9 @@ static bool is_same_constraint(const struct made *old, const struct entry *entry
 }
 
 /* Notes an entry. *at: how far it has come in the list of the schema before. */
-static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int database, sdb_slice key,
-                             sdb_slice value, const struct made_list *old, size_t *at)
+static sdb_status read_entry(sdb_db *db, const sdb_txn *txn, struct schema *schema, int database,
+                             sdb_slice key, sdb_slice value, const struct made_list *old,
+                             size_t *at)
 {
     struct made_list *list = &schema->made[database];
     const struct made *before = NULL;
@@ -499,8 +500,7 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
         made.entry = before->entry;
     else
         TRY(keep_entry(&schema->parsed->arena, fields, &made.entry));
-    made.semantics_needed = before ? before->semantics_needed
-                                   : sdb__semantics_loaded(list, &made.entry);
+    sdb__semantics_load(db, list, before, &made);
     made.data_state = (uint8_t)state_of(fields, made.semantics_needed);
     made.semantics = stored_semantics(fields, made.semantics_needed);
     made.needs_program = !before || before->needs_program ? calls_program(&made.entry, fields) : 0;
@@ -537,7 +537,7 @@ sdb_status sdb__schema_append(sdb_db *db, sdb_txn *txn, struct schema *schema, i
 
     TRY(open_keyspace(db, SDB_KEYSPACE_MUST_EXIST, &keyspace));
     TRY(sdb_get(txn, keyspace, key, &value));
-    return read_entry(txn, schema, database, key, value, &none, &at);
+    return read_entry(db, txn, schema, database, key, value, &none, &at);
 }
 
 /* The indexes of constraints come with their table, their keyspaces with entries of their own. */
@@ -569,12 +569,12 @@ static sdb_status read_all(sdb_db *db, sdb_txn *txn, struct schema *schema, int 
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* made since */
     status = sdb_cursor_seek(cursor, key_of(1, &room), &key, &value);
     while (status == SDB_OK) {
-        status = read_entry(txn, schema, database, key, value, old, &at);
+        status = read_entry(db, txn, schema, database, key, value, old, &at);
         if (status == SDB_OK) status = sdb_cursor_next(cursor, &key, &value);
     }
     sdb_cursor_close(cursor);
     if (status != SDB_END) return status;
-    sdb__semantics_find_stale_views(schema, database);
+    sdb__semantics_find_stale_views(db, schema, database);
     return SDB_OK;
 }
 

@@ -15,7 +15,8 @@ struct made {
     struct index *index;
     struct trigger *trigger;
     struct name_node *names;             /* its nodes in schema->lookup */
-    int semantics_needed;                /* sdb__semantics_loaded() of the entry */
+    int semantics_needed;                /* set by sdb__semantics_load() */
+    bool has_exact_semantics;            /* the syntax tree decided that (corrections.h) */
     int semantics;                       /* the version that a stale one has; -1: marked stale */
     uint8_t data_state;                  /* enum index_state, also for a table */
     uint8_t needs_program;               /* NEW_NAMES that it calls, and is older than */

@@ -442,13 +442,33 @@ sdb_status sdb__migrate_list(struct sdb_sql *sql, pending_fn fn, void *context)
     return SDB_OK;
 }
 
+static size_t count_exact(const struct schema *schema)
+{
+    size_t count = 0;
+
+    for (int database = 0; database < DATABASES_MOST; database++)
+        for (size_t i = 0; i < schema->made[database].count; i++) {
+            const struct made *made = &schema->made[database].items[i];
+
+            count += made->has_exact_semantics && made->semantics_needed < SEMANTICS_MODIFIERS;
+        }
+    return count;
+}
+
 sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const struct statement *s)
 {
     struct migration m = {.sql = sql, .is_explicit = true, .statement = s};
 
     if (sql->running > 1) return SDB_OK; /* the calling statement has planned with the old state */
+    TRY(sdb__session_look(sql));
+    const size_t had_exact = count_exact(sql->schema);
+
     TRY(migrate_all(&m));
     TRY(sdb__session_look(sql));
+    if (had_exact && count_exact(sql->schema) < had_exact) {
+        TRY(migrate_all(&m)); /* the first pass set the bit that made them stale (corrections.h) */
+        TRY(sdb__session_look(sql));
+    }
     for (const struct table *t = sql->schema->tables; t; t = t->next)
         for (const struct index *i = t->indexes; i; i = i->next)
             if (i->state == INDEX_DUPLICATES)

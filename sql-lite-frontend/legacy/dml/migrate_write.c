@@ -92,9 +92,9 @@ sdb_status sdb__migrate_for_change(const struct changer *changer)
     const bool fills_stale = changer->kind == STATEMENT_CREATE_INDEX && changer->index &&
                              changer->index->state == INDEX_STALE;
 
-    w->keeps_old_results = w->old_rules && changer->kind != STATEMENT_VERIFY &&
+    w->keeps_old_results = w->awaited_version && changer->kind != STATEMENT_VERIFY &&
                            !sdb__keys_are_unchecked(run->schema, w->table, false) &&
-                           (fills_stale || !sdb__db_may_use_feature(db, FEATURE_SQL_TIME_KEYS));
+                           (fills_stale || sdb__results_still_wait(w));
     if (w->keeps_old_results) return SDB_OK;
     if (!fills_stale) return migrate_for_write(run, w->table, changer->kind);
     TRY(sdb__schema_need_semantics(db, SEMANTICS_COMPARISONS));

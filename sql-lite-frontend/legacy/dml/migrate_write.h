@@ -19,8 +19,10 @@ SDB_MUST_USE sdb_status sdb__migrate_for_change(const struct changer *changer);
 
 /* ---- old_results.c ------------------------------------------------------------------------ */
 
-/* Sets w->old_rules if the table has stale results that must be kept, and all of them can be. */
+/* Sets w->awaited_version if the table has stale results that must be kept, and all can be. */
 void sdb__results_plan_keeping(struct writer *w, struct resolver *r, struct select *over);
+/* Whether a member of the cluster still holds that version back. */
+bool sdb__results_still_wait(const struct writer *w);
 /* Fails if the rules differ for w->row in an index, or in the generated columns if that is NULL. */
 SDB_MUST_USE sdb_status sdb__results_check_row(struct writer *w, const struct index *index);
 

@@ -6,7 +6,7 @@
  * it. Before the plan runs, one scan of the table verifies each stale index that it reads. If that
  * finds a difference, the statement is planned again without the index.
  *
- * While a cluster has a member of release 0.3.0, results of that release cannot be migrated. A
+ * While a cluster has a member of an earlier release, its results cannot be migrated. A
  * writer then *keeps* them: it maintains them, and refuses a row for which the two rules differ.
  *
  * The verdict lasts as long as the schema: this release changes the schema before any other write

@@ -2,17 +2,12 @@
 /* semantics.c: the functions whose results have changed, and the search for them in definitions. */
 #include "sql-lite-frontend/legacy/schema/semantics.h"
 
-#include <endian.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
-#include "engine/base/bytes.h"
-#include "engine/base/status.h"
-#include "engine/pager/superblock.h"
 #include "engine/text/embedding.h"
-#include "index/kv/core/above.h"
-#include "index/kv/db/content_features.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/legacy/schema/corrections.h"
 #include "sql-lite-frontend/legacy/schema/entry_semantics.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -247,8 +242,7 @@ static int is_expression_token(const void *context, struct token token, struct t
            !is_word(next, "collate");
 }
 
-/* Whether it is an index with an expression or WHERE, or a table with a generated column. */
-static bool stores_expressions(const char *kind, const char *text)
+bool sdb__semantics_stores_expressions(const char *kind, const char *text)
 {
     if (strcmp(kind, "table") == 0) return text && may_have_generated_column(text);
     return highest_score(kind, text, is_expression_token, NULL);
@@ -347,8 +341,7 @@ static int is_comparison_token(const void *context, struct token token, struct t
            is_word(token, "case");
 }
 
-/* Release 0.4.0 requires SEMANTICS_COMPARISONS of all such entries. */
-static bool may_compare_typed_column(const struct entry *entry, const char *table_text)
+bool sdb__semantics_compares_typed_column(const struct entry *entry, const char *table_text)
 {
     return uses_typed_column(entry->kind, entry->text, table_text, is_compared_type_word) &&
            highest_score(entry->kind, entry->text, is_comparison_token, NULL);
@@ -435,32 +428,35 @@ static unsigned first_modifier(struct token token, struct token next)
     return is_call_of("strftime", token, next) ? 2 : 0;
 }
 
+/* CORRECTED_OTHER, the higher score, if the new modifier is a literal. */
 static int is_call_with_new_modifier(const void *text, struct token token, struct token next)
 {
     const bool is_format = is_call_of("format", token, next) || is_call_of("printf", token, next);
     const unsigned first = first_modifier(token, next);
     const char *at = next.text + next.size;
     bool has_more = is_format || first;
+    int score = 0;
 
-    for (unsigned i = 0; has_more; i++) {
+    for (unsigned i = 0; has_more && score != CORRECTED_OTHER; i++) {
         struct argument_tokens argument;
 
-        has_more = read_argument(text, &at, &argument);
-        if (!argument.count) return false;
-        if (is_format) return may_convert_to_json(&argument);
-        if (i >= first && may_be_new_modifier(&argument)) return true;
+        has_more = read_argument(text, &at, &argument) && !is_format;
+        if (!argument.count) break;
+        if (is_format ? may_convert_to_json(&argument)
+                      : i >= first && may_be_new_modifier(&argument))
+            score = is_string_argument(&argument) ? CORRECTED_OTHER : CORRECTED_COMPUTED_MODIFIER;
     }
-    return false;
+    return score;
 }
 
-static bool may_use_new_modifiers(const char *kind, const char *text)
+static unsigned find_new_modifiers(const char *kind, const char *text)
 {
     struct definition_text whole;
 
-    if (!may_have_call(text) && strcmp(kind, QUERY) != 0) return false;
+    if (!may_have_call(text) && strcmp(kind, QUERY) != 0) return 0;
     whole.end = text + strlen(text);
     whole.has_lists = sdb__dialect_is_standard(text, whole.end, false);
-    return highest_score(kind, text, is_call_with_new_modifier, &whole);
+    return (unsigned)highest_score(kind, text, is_call_with_new_modifier, &whole);
 }
 
 /* ---- vectors as text ---------------------------------------------------------------------- */
@@ -554,22 +550,25 @@ static bool may_have_blob(const char *text)
 }
 
 /* As in coalesce(day, NULL::TIMESTAMP), or a standard coalesce(flag, 'true') or blob || blob. */
-static bool may_have_ignored_type(const char *kind, const char *text, const char *table_text)
+static unsigned find_ignored_types(const char *kind, const char *text, const char *table_text)
 {
     const bool compares = text && highest_score(kind, text, is_comparison_token, NULL);
 
-    if (compares && highest_score(kind, text, is_cast_of_null, NULL)) return true;
+    if (compares && highest_score(kind, text, is_cast_of_null, NULL)) return CORRECTED_OTHER;
     if (compares && table_text && strstr(text, "'[") && /* coalesce(v, w) = '[1, 2]' */
         sdb__embedding_mentions_checked_type(table_text))
-        return true;
-    if (!text || !sdb__dialect_is_standard(text, strchr(text, 0), false)) return false;
+        return CORRECTED_OTHER;
+    if (!text || !sdb__dialect_is_standard(text, strchr(text, 0), false)) return 0;
     if (highest_score(kind, text, is_negated_truth, NULL) && /* it was printed as a digit */
         (highest_score(kind, text, is_cast_to_text, &(bool){true}) || strstr(text, "||") ||
          sdb__semantics_mentions(text, "concat") || sdb__semantics_mentions(text, "json")))
-        return true;
-    return (compares && highest_score(kind, text, is_boolean_in_quotes, NULL)) ||
-           ((may_have_blob(text) || may_have_blob(table_text)) &&
-            highest_score(kind, text, is_concatenation, NULL));
+        return CORRECTED_OTHER;
+    const bool quotes_boolean = compares && highest_score(kind, text, is_boolean_in_quotes, NULL);
+    const bool joins_blob = (may_have_blob(text) || may_have_blob(table_text)) &&
+                            highest_score(kind, text, is_concatenation, NULL);
+
+    return (quotes_boolean ? CORRECTED_QUOTED_VALUE : 0U) |
+           (joins_blob ? CORRECTED_BYTES_AS_TEXT : 0U);
 }
 
 /* ---- differences of times ----------------------------------------------------------------- */
@@ -593,22 +592,29 @@ static bool may_compare_time_difference(const char *kind, const char *text, cons
 
 /* ---- schema entries ----------------------------------------------------------------------- */
 
-/* The last version that changed a stored result, given the text of the table, which may be NULL. */
-static int version_in_table(const struct entry *entry, const char *table_text)
+unsigned sdb__semantics_corrections(const struct entry *entry, const char *table_text,
+                                    bool is_exact)
 {
     const char *kind = entry->kind, *text = entry->text;
+    unsigned possible = find_new_modifiers(kind, text) | find_ignored_types(kind, text, table_text);
 
-    if (may_use_new_modifiers(kind, text) || may_print_vector(kind, text, table_text) ||
-        may_compare_quoted_number(kind, text) || may_generate_decimal_text(kind, text) ||
-        may_have_ignored_type(kind, text, table_text) ||
+    if (may_print_vector(kind, text, table_text)) possible |= CORRECTED_BYTES_AS_TEXT;
+    if (may_compare_quoted_number(kind, text)) possible |= CORRECTED_QUOTED_VALUE;
+    if (may_compare_time_difference(kind, text, table_text)) possible |= CORRECTED_TIME_DIFFERENCE;
+    if (may_generate_decimal_text(kind, text) ||
         highest_score(kind, text, is_call_of, "any") || /* these ignored affinity and collation */
         highest_score(kind, text, is_call_of, "some") ||
-        highest_score(kind, text, is_call_of, "all") ||
-        may_compare_time_difference(kind, text, table_text))
-        return SEMANTICS_MODIFIERS;
-    if (!table_text) return sdb__semantics_needed(kind, text);
-    if (strcmp(kind, QUERY) == 0) return 0; /* no materialized view is older than version 4 */
-    if (may_compare_typed_column(entry, table_text) &&
+        highest_score(kind, text, is_call_of, "all"))
+        possible |= CORRECTED_OTHER;
+    return is_exact ? sdb__corrections_confirm(possible, text, table_text) : possible;
+}
+
+int sdb__semantics_before_corrections(const struct entry *entry, const char *table_text)
+{
+    const char *text = entry->text;
+
+    if (!table_text) return sdb__semantics_needed(entry->kind, text);
+    if (sdb__semantics_compares_typed_column(entry, table_text) &&
         sdb__comparisons_changed(&sdb__mem_default, table_text, text == table_text ? NULL : text))
         return SEMANTICS_COMPARISONS;
     return sdb__semantics_before_comparisons(entry, table_text);
@@ -627,74 +633,18 @@ static int is_comparison_operator(const void *context, struct token token, struc
 }
 
 /* Unlike an index, a view compared the time_bucket() of a plain table as text. */
-int sdb__semantics_of_view(const char *text, const struct entry *table)
+unsigned sdb__semantics_of_view(const char *text, const struct entry *table, bool is_exact)
 {
     const struct entry query = {.kind = QUERY, .text = text};
     const bool compares_bucket =
         !sdb__dialect_is_standard(table->text, strchr(table->text, 0), false) &&
         highest_score(QUERY, text, is_bucket_call, NULL) &&
         highest_score(QUERY, text, is_comparison_operator, NULL);
+    const unsigned possible = sdb__semantics_corrections(&query, table->text, false) |
+                              (compares_bucket ? CORRECTED_BUCKET : 0U);
 
-    if (compares_bucket || (stores_expressions(table->kind, table->text) &&
-                            version_in_table(table, table->text) == SEMANTICS_MODIFIERS))
-        return SEMANTICS_MODIFIERS;
-    return version_in_table(&query, table->text);
-}
-
-/* The text of a table among the entries up to number `last`. *out stays if there is none. */
-static sdb_status find_table_text(sdb_cursor *cursor, uint32_t last, const char *name,
-                                  struct arena *arena, const char **out)
-{
-    struct entry entry;
-    sdb_slice key, value;
-    const uint32_t id = htobe32(last);
-    sdb_status status = sdb_cursor_seek(cursor, (sdb_slice){&id, sizeof id}, &key, &value);
-
-    if (status == SDB_END) status = sdb_cursor_last(cursor, &key, &value);
-    for (; status == SDB_OK; status = sdb_cursor_prev(cursor, &key, &value)) {
-        if (key.size == sizeof id && !get_u32(key.data)) break; /* the schema version */
-        sdb__arena_reset(arena);
-        TRY(sdb__entry_decode(key, value, arena, &entry));
-        if (strcmp(entry.kind, "table") != 0 || sdb__name_compare(entry.name, name) != 0) continue;
-        *out = entry.text;
-        break;
-    }
-    return status == SDB_END ? SDB_OK : status;
-}
-
-sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *entry,
-                                 bool is_to_store, int *out)
-{
-    struct arena arena = {.allocator = sdb__db_allocator(db)};
-    const char *table_text = entry->text;
-    uint32_t features = 0;
-    sdb_status status = SDB_OK;
-
-    if (strcmp(entry->kind, "view") == 0) return sdb__semantics_stored_view(db, txn, entry, out);
-    *out = sdb__semantics_needed(entry->kind, entry->text);
-    if (!stores_expressions(entry->kind, entry->text)) return SDB_OK;
-    if (strcmp(entry->kind, "index") == 0) {
-        sdb_keyspace *keyspace;
-        sdb_cursor *cursor;
-
-        TRY(sdb_keyspace_open(db, SCHEMA_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace));
-        TRY(sdb_cursor_open(txn, keyspace, NULL, &cursor));
-        status = find_table_text(cursor, entry->id, entry->table, &arena, &table_text);
-        sdb_cursor_close(cursor);
-    }
-    *out = version_in_table(entry, table_text);
-    if (status == SDB_OK && is_to_store && may_compare_typed_column(entry, table_text))
-        status = sdb__db_content_features(db, &features);
-    if (features & FEATURE_SQL_TIME_KEYS && *out < SEMANTICS_COMPARISONS)
-        *out = SEMANTICS_COMPARISONS;
-    sdb__arena_done(&arena);
-    return status;
-}
-
-int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry)
-{
-    if (!stores_expressions(entry->kind, entry->text))
-        return strcmp(entry->kind, "table") == 0 ? 0
-                                                 : sdb__semantics_needed(entry->kind, entry->text);
-    return version_in_table(entry, sdb__semantics_table_text(list, entry));
+    if (sdb__semantics_stores_expressions(table->kind, table->text) &&
+        sdb__semantics_corrections(table, table->text, is_exact))
+        return CORRECTED_OTHER;
+    return is_exact ? sdb__corrections_confirm(possible, text, table->text) : possible;
 }

@@ -20,7 +20,8 @@
 struct view_version {
     const char *text;
     bool is_named[NAME_SLOTS];
-    int version;
+    bool is_exact;
+    unsigned corrections;
 };
 
 static bool is_keyword(struct token token, const char *word)
@@ -51,10 +52,10 @@ static bool begin_view(const struct entry *entry, struct view_version *out)
 
 static void add_table(struct view_version *view, const struct entry *entry)
 {
-    if (!view->version && entry->text && strcmp(entry->kind, "table") == 0 &&
+    if (entry->text && strcmp(entry->kind, "table") == 0 &&
         view->is_named[sdb__semantics_name_slot(
             (struct token){entry->name, (uint32_t)strlen(entry->name)})])
-        view->version = sdb__semantics_of_view(view->text, entry);
+        view->corrections |= sdb__semantics_of_view(view->text, entry, view->is_exact);
 }
 
 sdb_status sdb__semantics_stored_view(sdb_db *db, sdb_txn *txn, const struct entry *entry, int *out)
@@ -68,6 +69,7 @@ sdb_status sdb__semantics_stored_view(sdb_db *db, sdb_txn *txn, const struct ent
 
     *out = 0;
     if (!begin_view(entry, &view)) return SDB_OK;
+    view.is_exact = sdb__semantics_may_be_exact(db);
     TRY(sdb_keyspace_open(db, SCHEMA_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace));
     TRY(sdb_cursor_open(txn, keyspace, NULL, &cursor));
     for (status = sdb_cursor_last(cursor, &key, &value); status == SDB_OK;
@@ -82,25 +84,35 @@ sdb_status sdb__semantics_stored_view(sdb_db *db, sdb_txn *txn, const struct ent
     }
     sdb_cursor_close(cursor);
     sdb__arena_done(&arena);
-    *out = view.version;
+    *out = view.corrections ? SEMANTICS_MODIFIERS : 0;
     return status == SDB_END ? SDB_OK : status;
 }
 
-void sdb__semantics_find_stale_views(struct schema *schema, int database)
+static unsigned corrections_among(const struct made_list *list, const struct entry *entry,
+                                  bool is_exact)
+{
+    struct view_version view;
+
+    if (!begin_view(entry, &view)) return 0;
+    view.is_exact = is_exact;
+    for (size_t i = 0; i < list->count; i++) add_table(&view, &list->items[i].entry);
+    return view.corrections;
+}
+
+void sdb__semantics_find_stale_views(sdb_db *db, struct schema *schema, int database)
 {
     const struct made_list *list = &schema->made[database];
 
     for (size_t i = 0; schema->has_materialized && i < list->count; i++) {
         struct made *made = &list->items[i];
-        struct view_version view;
 
         if (made->semantics >= SEMANTICS_MODIFIERS || made->data_state == INDEX_STALE ||
-            !begin_view(&made->entry, &view))
+            !corrections_among(list, &made->entry, false))
             continue;
-        for (size_t k = 0; k < list->count; k++) add_table(&view, &list->items[k].entry);
-        if (!view.version) continue;
+        made->has_exact_semantics = sdb__semantics_may_be_exact(db);
+        if (made->has_exact_semantics && !corrections_among(list, &made->entry, true)) continue;
         schema->stale_entries += !made_needs_migration(made);
-        made->semantics_needed = view.version;
+        made->semantics_needed = SEMANTICS_MODIFIERS;
         made->data_state = INDEX_STALE;
         if (made->table) made_set_table_state(made);
     }

@@ -193,6 +193,25 @@ START_TEST(old_comparisons_in_generated_columns_are_maintained_too)
 }
 END_TEST
 
+START_TEST(definitions_that_only_resemble_corrected_ones_need_no_new_format)
+{
+    sdb_sql *sql = g.leader->sql;
+
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+    DO("CREATE TABLE cpu(at TIMESTAMP, fin TIMESTAMP, v REAL, used INT) STRICT;"
+       "CREATE INDEX spare ON cpu(at) WHERE v - used > 0; CREATE MATERIALIZED VIEW hourly AS "
+       "SELECT time_bucket('1h', at) AS hour, avg(v) FROM cpu WHERE v >= 0 GROUP BY hour;"
+       "CREATE MATERIALIZED VIEW plain AS SELECT time_bucket('1h', a) AS hour, count(*) FROM t "
+       "WHERE b > 0 GROUP BY hour HAVING hour > '2020-01-01';"
+       "INSERT INTO cpu VALUES (" TEN "', NULL, 3, 1)");
+    GIVES("SELECT * FROM hourly; PRAGMA integrity_check", "2026-01-01 10:00:00|3.0;ok");
+    BALKS("CREATE INDEX late ON cpu(v) WHERE fin - at > 0", "member seven");
+    BALKS("CREATE MATERIALIZED VIEW early AS SELECT time_bucket('1h', a) AS hour, count(*) FROM t "
+          "WHERE hour <= '2024-01-31' GROUP BY hour", "member seven");
+    ck_assert_uint_eq(level_of_file(g.leader), FORMAT_LEVEL_0_4);
+}
+END_TEST
+
 START_TEST(reindex_names_the_old_member_or_waits_for_it)
 {
     sdb_sql *sql = g.leader->sql;
@@ -416,6 +435,7 @@ TCase *format_cases(void)
     tcase_add_test(cases, timestamp_keys_keep_the_old_form_until_all_members_are_new);
     tcase_add_test(cases, old_comparisons_in_indexes_are_maintained_until_all_members_are_new);
     tcase_add_test(cases, old_comparisons_in_generated_columns_are_maintained_too);
+    tcase_add_test(cases, definitions_that_only_resemble_corrected_ones_need_no_new_format);
     tcase_add_test(cases, reindex_names_the_old_member_or_waits_for_it);
     tcase_add_test(cases, a_level_in_use_stays_usable_and_is_stated_after_a_restart);
     tcase_add_test(cases, a_refused_write_does_not_mark_a_follower);

@@ -64,7 +64,7 @@ run "$sdb" old.sdb "$views" "EXPLAIN QUERY PLAN SELECT * FROM large"
 is "$(echo "$out" | xargs)" \
     "1|1,2|2|2|1|2 ok QUERY PLAN \`--SCAN large VIRTUAL TABLE INDEX materialized" \
     "a stale view gives current results, from its stored rows if they are right"
-is "$(cmp "$old" old.sdb; pending old.sdb)" "january listed large stock missing doubled" \
+is "$(cmp "$old" old.sdb; pending old.sdb)" "january listed stock missing doubled" \
     "reading does not change the file"
 
 run "$sdb" old.sdb "INSERT INTO note VALUES (1); BEGIN; DELETE FROM item WHERE id = 1; ROLLBACK;
@@ -75,6 +75,10 @@ is "$(echo "$out" | xargs): $(pending old.sdb)" "1|1,2|2|2|2|1 ok: listed large"
 run "$sdb" old.sdb "DELETE FROM item WHERE id = 1; UPDATE stock SET sold = false WHERE id = 1;
     $views"
 is "$(echo "$out" | xargs): $(pending old.sdb)" "1|2|2|2|1|1 ok: " "they are then maintained"
+
+cat "$old" >upgraded.sdb
+run "$sdb" upgrade upgraded.sdb
+is "$status:$(pending upgraded.sdb)" 0: "an upgrade takes the views that its new bit makes stale"
 
 cat "$old" >indexed.sdb
 run "$sdb" indexed.sdb "CREATE INDEX listed_id ON listed(id); DELETE FROM item WHERE id = 1;

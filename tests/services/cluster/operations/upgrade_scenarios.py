@@ -133,6 +133,67 @@ def expect_late_join_to_fail(cluster: Cluster) -> None:
     expect(200, cluster.nodes[:3], "POST", "/v1/sql", {"sql": "CREATE TABLE late(a INT[]) STRICT"})
 
 
+STORED_RESULTS = """
+    CREATE TABLE cpu(at TIMESTAMP, v REAL, used INT, shift TEXT,
+        due TEXT AS (date(at, shift))) STRICT;
+    CREATE INDEX busy ON cpu(at) WHERE v - used > 0;
+    CREATE UNIQUE INDEX shifted ON cpu(datetime(at, shift));
+    CREATE TABLE disk(at TIMESTAMP, v REAL, used INT, shift TEXT) STRICT;
+    CREATE MATERIALIZED VIEW hourly AS
+        SELECT time_bucket('1h', at) AS hour, avg(v) FROM disk WHERE v >= 0 GROUP BY hour;
+    CREATE MATERIALIZED VIEW daily AS
+        SELECT date(at) AS day, sum(v) FROM disk WHERE v - used > 0 GROUP BY day"""
+
+
+def results(sdb: str) -> None:
+    """Old and new members lead in turn, and write to tables that store results of expressions."""
+    def sql(node: Node, text: str) -> list:
+        return expect(200, [node], "POST", "/v1/sql", {"sql": text}).json().get("rows")
+
+    def insert(table: str, minute: int, shift: str) -> str:
+        return (f"INSERT INTO {table}(at, v, used, shift) "
+                f"VALUES ('2026-01-01 10:{minute:02}:00', {minute}, 1, '{shift}')")
+
+    def write_and_check(node: Node, minute: int) -> None:
+        lead(cluster, node)
+        for table in ("cpu", "disk"):
+            sql(node, f"{insert(table, minute, '+1 day')}; {insert(table, minute + 1, '+0 days')};"
+                      f"UPDATE {table} SET shift = '+2 days' WHERE v = {minute};"
+                      f"DELETE FROM {table} WHERE v = {minute - 1}")
+        assert sql(node, "PRAGMA integrity_check") == [["ok"]]
+        assert (sql(node, "SELECT * FROM daily ORDER BY 1") ==
+                sql(node, "SELECT date(at), sum(v) FROM disk GROUP BY 1 ORDER BY 1"))
+
+    def upgrade(node: Node) -> None:
+        assert node.stop(signal.SIGTERM) == 0, node.log()
+        node.command[0] = sdb
+        assert node.start(), node.log()
+
+    lacks_modifier = not subprocess.check_output(
+        [PREVIOUS, ":memory:", "SELECT date('2026-01-01', 'end of month')"]).strip()
+    with Cluster(PREVIOUS) as cluster:
+        new, old, other = cluster.nodes
+        lead(cluster, old)
+        sql(old, STORED_RESULTS)
+        write_and_check(old, 2)
+        upgrade(new)
+        write_and_check(new, 4)
+        if lacks_modifier:
+            reply = send([new], "POST", "/v1/sql", {"sql": insert("cpu", 30, "end of month")})
+            assert reply.status == 400 and "another result" in reply.json()["error"], reply
+        reply = send([new], "POST", "/v1/sql", {"sql": insert("cpu", 4, "+2 days")})
+        assert "UNIQUE" in reply.json()["error"], reply
+        write_and_check(old, 6)
+        write_and_check(new, 8)
+        upgrade(old)
+        upgrade(other)
+        lead(cluster, new)
+        wait_for(lambda: not new.status().get("format_limited_by"), "the cluster's version to rise")
+        sql(new, insert("cpu", 30, "end of month"))
+        write_and_check(new, 10)
+        assert sql(new, "SELECT due FROM cpu WHERE v = 30") == [["2026-01-31"]]
+
+
 def primary(sdb: str) -> None:
     """The primary is upgraded before its replica."""
     old = previous_format()
@@ -162,4 +223,4 @@ def primary(sdb: str) -> None:
         report(load, 0)
 
 
-run_scenario(rolling, primary)
+run_scenario(rolling, results, primary)
