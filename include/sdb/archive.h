@@ -33,7 +33,10 @@ extern "C" {
 #endif
 
 typedef enum sdb_archive_mode {
-    /* Be the writer. The archive must be empty, or this file must continue it. */
+    /*
+     * Be the writer. The archive must be empty, or this file must continue it. A restored file is
+     * refused while the archive's writer still exists on this host.
+     */
     SDB_ARCHIVE_WRITE = 0,
     /* Be a read-only replica. A missing file is created from the archive. */
     SDB_ARCHIVE_FOLLOW = 1,

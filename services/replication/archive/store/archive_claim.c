@@ -20,6 +20,7 @@
 #include "engine/base/thread.h"
 #include "services/replication/archive/store/archive_handle.h"
 #include "services/replication/archive/store/archive_restore.h"
+#include "services/replication/archive/store/archive_writer_path.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/shipping_owner.h"
 #include "index/kv/core/two_phase.h"
@@ -89,19 +90,13 @@ struct log_position sdb__archive_file_position(sdb_db *db)
     return position;
 }
 
-static bool wrote_head(const struct local_state *state, const struct archive_header *head)
-{
-    return state->role != LOCAL_NONE && state->archive_id == head->archive_id &&
-           (head->writer == state->writers[0] || head->writer == state->writers[1]);
-}
-
 /* True if the file provably has all commits of the archive, and perhaps later ones. */
 static bool contains_head(const struct archive *archive, const struct archive_header *head,
                           const struct log_position *file)
 {
     if (archive->state.role == LOCAL_PROMOTED || file->commit < head->end.commit) return false;
     if (file->log_id == archive_lineage(head)) return true;
-    return file->log_id == head->end.log_id && wrote_head(&archive->state, head);
+    return file->log_id == head->end.log_id && archive_wrote_head(&archive->state, head);
 }
 
 static sdb_status check_claim(const struct archive *archive, const struct archive_header *head,
@@ -109,7 +104,7 @@ static sdb_status check_claim(const struct archive *archive, const struct archiv
 {
     const struct local_state *state = &archive->state;
     const char *path = archive->db->path, *url = archive->store->url;
-    const bool is_own = wrote_head(state, head);
+    const bool is_own = archive_wrote_head(state, head);
     const bool is_superseded = state->role != LOCAL_NONE && state->archive_id == head->archive_id &&
                                !is_own && state->cursor.previous != head->checksum;
 
@@ -137,7 +132,7 @@ static sdb_status record_claim(struct archive *archive, const struct archive_hea
 {
     struct local_state *state = &archive->state;
 
-    state->writers[1] = wrote_head(state, head) ? head->writer : 0;
+    state->writers[1] = archive_wrote_head(state, head) ? head->writer : 0;
     state->writers[0] = archive_random_id();
     state->archive_id = head->at.sequence ? head->archive_id : archive_random_id();
     state->cursor = archive_cursor_after(head);
@@ -172,6 +167,9 @@ static sdb_status claim(struct archive *archive, struct bucket *bucket, struct a
         struct log_position position = head->end;
 
         TRY(check_claim(archive, head, file));
+        if (archive->options.mode == SDB_ARCHIVE_WRITE &&
+            !archive_wrote_head(&archive->state, head))
+            TRY(sdb__archive_expect_writer_gone(archive, bucket, head));
         *out_is_equal = contains_head(archive, head, file) && file->commit == head->end.commit;
         if (*out_is_equal) { /* a restored file has LSNs of its own */
             position.log_id = file->log_id;
@@ -251,6 +249,7 @@ static sdb_status run_steps(struct archive *archive, struct bucket *bucket)
     archive->log_cost = head.log_cost;
     archive_unlock(archive);
     TRY(join_archive(archive, bucket, &head.header, &file));
+    TRY(sdb__archive_record_writer_path(archive, bucket));
     if (archive->state.role == LOCAL_PROMOTED) {
         archive->state.role = LOCAL_WRITER;
         TRY(sdb__local_state_write(archive->io, archive->folder.text, &archive->state));

@@ -31,8 +31,8 @@ START_TEST(close_flushes_and_reopen_continues)
         MUST(machine_close(&writer));
     }
     ck_assert_uint_eq(restored_steps(NULL), 20);
-    /* 3 fences, 2 uploads and 1 checkpoint */
-    ck_assert_uint_eq(memory_bucket_count(&test_bucket, ""), 6);
+    /* 3 fences, 2 uploads, 1 checkpoint and the writer's path */
+    ck_assert_uint_eq(memory_bucket_count(&test_bucket, ""), 7);
 }
 END_TEST
 
@@ -268,7 +268,7 @@ START_TEST(old_writer_is_fenced_however_long_it_was_away)
     machine_init(&heir, "b");
     heir.archive.retention_ms = 1;
     MUST(machine_restore(&heir, NULL));
-    MUST(machine_open(&heir, SDB_ARCHIVE_WRITE));
+    MUST(machine_open(&heir, SDB_ARCHIVE_TAKE_OVER));
     ck_assert_uint_eq(machine_status(&heir).checkpoints, 0);
     for (int i = 0; i < 2; i++) {
         ship_steps(&heir, 2);
@@ -284,6 +284,29 @@ START_TEST(old_writer_is_fenced_however_long_it_was_away)
     EXPECT(machine_open(&old, SDB_ARCHIVE_TAKE_OVER), SDB_CONFLICT, "is fenced");
     MUST(machine_close(&heir));
     ck_assert_uint_eq(restored_steps(NULL), 7);
+}
+END_TEST
+
+START_TEST(restored_copy_writes_only_once_its_original_is_gone)
+{
+    struct machine original, heir, copy;
+
+    machine_start(&original, "a", SDB_ARCHIVE_WRITE);
+    ship_steps(&original, 2);
+    machine_init(&heir, "b");
+    MUST(machine_restore(&heir, NULL));
+    EXPECT(machine_open(&heir, SDB_ARCHIVE_WRITE), SDB_CONFLICT, "/a, which still exists");
+    MUST(sdb_archive_flush(original.db, PATIENCE_MS));
+    MUST(machine_close(&original));
+    EXPECT(machine_open(&heir, SDB_ARCHIVE_WRITE), SDB_CONFLICT, "/a, which still exists");
+    ck_assert_int_eq(unlink(original.path), 0);
+    MUST(machine_open(&heir, SDB_ARCHIVE_WRITE));
+    ship_steps(&heir, 1);
+    MUST(machine_close(&heir));
+    machine_init(&copy, "c");
+    MUST(machine_restore(&copy, NULL));
+    EXPECT(machine_open(&copy, SDB_ARCHIVE_WRITE), SDB_CONFLICT, "/b, which still exists");
+    ck_assert_uint_eq(restored_steps(NULL), 3);
 }
 END_TEST
 
@@ -319,6 +342,7 @@ START_TEST(two_writers_race_and_one_wins)
                        sdb_archive_flush(hosts[i].db, PATIENCE_MS) == SDB_OK;
             (void)machine_close(&hosts[i]);
         }
+        for (unsigned i = 0; i < 2; i++) (void)unlink(hosts[i].path);
         ck_assert_uint_eq(winners, 1);
         ck_assert_uint_eq(restored_steps(NULL), 1 + round % 2);
     }
@@ -446,7 +470,7 @@ START_TEST(checkpoint_during_an_attached_commit_rolls_forward)
     expect_attached_and_close(&replica);
     machine_init(&copy, "b");
     MUST(machine_restore(&copy, NULL));
-    MUST(machine_open(&copy, SDB_ARCHIVE_WRITE));
+    MUST(machine_open(&copy, SDB_ARCHIVE_TAKE_OVER));
     expect_attached_and_close(&copy);
 }
 END_TEST
@@ -572,5 +596,6 @@ void add_writer_tests(Suite *suite)
     tcase_add_test(fencing, store_that_ignores_create_only_is_refused);
     tcase_add_test(fencing, old_writer_is_fenced_however_long_it_was_away);
     tcase_add_test(fencing, deposed_writer_finds_that_it_is_fenced);
+    tcase_add_test(fencing, restored_copy_writes_only_once_its_original_is_gone);
     tcase_add_test(fencing, two_writers_race_and_one_wins);
 }
