@@ -22,14 +22,13 @@ void bench_db_bench_head(const bench_config *config)
            "Values:     %zu bytes each (%zu bytes after compression)\n"
            "Entries:    %" PRIu64 "\n"
            "RawSize:    %.1f MB (estimated)\n"
-           "Compression: %s\n"
-           "Date:       %s\n"
-           "Seed:       %" PRIu64 "\n"
-           "------------------------------------------------\n",
+           "Compression: %s\n",
            data->key_size, data->value_size,
            data->value_size * (data->random_percent ? data->random_percent : 50) / 100, data->count,
            (double)(data->count * (data->key_size + data->value_size)) / 1048576,
-           codecs[config->codec], date, config->seed);
+           codecs[config->codec]);
+    if (!config->is_legacy) printf("Date:       %s\nSeed:       %" PRIu64 "\n", date, config->seed);
+    printf("------------------------------------------------\n");
 }
 
 static void print_histogram(const bench_histogram *latency, const char *operation)
@@ -72,6 +71,7 @@ static bool count_entries(const bench_config *config, const bench_workload *work
 {
     *out = result->operations - result->absent + result->by_op[BENCH_OP_UPDATE].count;
     if (workload->kind == BENCH_KIND_TRANSACTION) *out *= config->transaction_sets;
+    if (config->is_legacy && (seeks(workload) || workload->kind == BENCH_KIND_MIX)) return false;
     if (seeks(workload)) {
         *out = result->steps;
         return config->nexts > 0;
@@ -109,7 +109,10 @@ void bench_db_bench_result(const bench_config *config, const bench_result *resul
         printf(" ( transactions:%" PRIu64 " aborts:%" PRIu64 ")", result->operations,
                result->aborts);
     printf("\n");
-    if (with_histogram) print_histograms(workload, result);
+    if (with_histogram && config->is_legacy)
+        print_histogram(&result->latency, workload->kind == BENCH_KIND_WRITE ? "write" : "read");
+    else if (with_histogram)
+        print_histograms(workload, result);
 }
 
 static double total_of(const bench_stage *stage, const char *name)

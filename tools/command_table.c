@@ -76,9 +76,17 @@ static const char restore_details[] =
     "For point-in-time restore, --archive replays the archived log and --log the log left by a\n"
     "crash, up to --until or the end of the log. FILE must then not exist. If commits are\n"
     "missing, the restore names them and creates nothing, unless --partial is given. It follows\n"
-    "earlier restores to the history that was written last; --history selects another one.\n\n"
+    "earlier restores to the history that was written last; --history selects another one.\n"
+    "If a copy of the database may have written that, it fails and lists the histories.\n\n"
     "With s3://BUCKET/PREFIX as BACKUP, it restores the archive of 'sdb serve --archive' to a\n"
     "new FILE, up to --until or the newest commit. The AWS_* variables select the store.";
+static const char archive_list_details[] =
+    "For a folder, a row has the commits that one file wrote without a restore or a gap. Pass its\n"
+    "history to 'sdb restore --history'. It leaves its parent before its first commit. DATABASE\n"
+    "is a file or a backup: only its logs are listed, and an encrypted archive needs it.\n\n"
+    "For s3://BUCKET/PREFIX, a row is a checkpoint and the log up to the next one. The AWS_*\n"
+    "variables select the store. Contents are verified only by a restore.\n\n"
+    "Times are UTC. The status is 1 if a part of a log is missing.";
 static const char snapshot_details[] =
     "Old data stays in the file until the snapshot is dropped. To read a snapshot, pass\n"
     "--snapshot NAME to kv get, kv ttl, kv scan, kv count, export or backup.";
@@ -189,7 +197,7 @@ static const struct command recovery_subcommands[] = {
     {"restore", "BACKUP FILE",
      "Verify a backup, copy it to FILE, and verify the copy",
      restore_details, ACCEPT(FORCE) | ACCEPT(ARCHIVE) | ACCEPT(LOG) | ACCEPT(UNTIL) | ACCEPT(JSON) |
-     ACCEPT(HISTORY) | ACCEPT(PARTIAL) | ACCEPT_FILE, 2, 2, cmd_restore},
+     ACCEPT(HISTORY) | ACCEPT(PARTIAL) | ACCEPT(COMPATIBILITY) | ACCEPT_FILE, 2, 2, cmd_restore},
     {"recover", "FILE NEW",
      "Copy all that is readable in a damaged database to a new file",
      RECOVER_DETAILS, ACCEPT(JSON) | ACCEPT(CACHE) | ACCEPT_FILE, 2, 2, cmd_recover},
@@ -203,6 +211,9 @@ static const struct command recovery_subcommands[] = {
     {"snapshot drop", "FILE NAME",
      "Drop a snapshot and free the space that only it uses",
      NULL, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 2, 2, cmd_snapshot_drop},
+    {"archive list", "ARCHIVE [DATABASE]",
+     "List the histories and commits of a log archive",
+     archive_list_details, ACCEPT(JSON) | ACCEPT(KEY_FILE), 1, 2, cmd_archive_list},
     {"archive forget", "FILE",
      "Make a closed database forget its log archive",
      "Later commits are not archived, and their writers are not warned. The archive is kept.",
@@ -210,7 +221,13 @@ static const struct command recovery_subcommands[] = {
     {0},
 };
 
+static const struct tool_option recovery_tool_options[] = {
+    {"commits", NULL, "list each commit of a folder, with its time", .commands = "archive list"},
+    {0},
+};
+
 const struct tool_feature tool_feature_recovery = {
+    .options = recovery_tool_options,
     .commands = recovery_subcommands,
     .group = HELP_RECOVERY,
 };
@@ -258,8 +275,8 @@ static const struct command about_subcommands[] = {
      0, 0, 1, cmd_demo},
     {"bench", "[DIR]",
      "Benchmark a temporary database (about 20 seconds)",
-     bench_details, ACCEPT(NUM) | ACCEPT(VALUE_SIZE) | ACCEPT(CACHE) | ACCEPT(JSON), 0, 1,
-     cmd_bench},
+     bench_details, ACCEPT(NUM) | ACCEPT(VALUE_SIZE) | ACCEPT(CACHE) | ACCEPT(JSON) |
+     ACCEPT(COMPATIBILITY), 0, 1, cmd_bench},
     {"version", "", "Print the version", NULL, ACCEPT(JSON), 0, 0, cmd_version},
     {"help", "[COMMAND]", "List the commands, or describe one", NULL, 0, 0, 2, cmd_help},
     {0},

@@ -255,7 +255,7 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
         done = cmd_version(tool, &args);
     } else if (!done) {
         done = args_opening(tool, &args);
-        if (!done) done = args_compatibility(tool, &args);
+        if (!done) done = args_compatibility(tool, &shell_command, &args);
         if (!done) done = args_backend(tool, &args);
         if (!done) done = keys_take(tool, &args);
         if (!done) done = lifetime_duration(tool, &args, OPTION_TIME_LIMIT, &tool->statement_ms);
@@ -304,7 +304,7 @@ static int run(struct tool *tool, struct word *words, size_t count)
         args_help(command, "sdb ", stdout);
         return STATUS_DONE;
     }
-    done = args_compatibility(tool, &args);
+    done = args_compatibility(tool, command, &args);
     if (!done) done = args_backend(tool, &args);
     if (!done) done = keys_take(tool, &args);
     return done ? done : command->run(tool, &args);

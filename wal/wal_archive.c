@@ -29,6 +29,7 @@ struct archiving {
     uint64_t reached;       /* LSN behind what was archived last */
     uint64_t end_lsn;       /* behind what is to be archived */
     const struct wal_statement *statement; /* or NULL */
+    const struct wal_writer *writer;       /* for the file "begin"; or NULL */
     struct wal_header first; /* of the first segment that was looked at; number 0: none */
 };
 
@@ -94,6 +95,7 @@ static sdb_status copy_to(struct archiving *a, const char *path, struct wal_head
 
     if (a->statement) header.statement = *a->statement;
     sdb__wal_format_put_header(start, &header);
+    if (a->writer) sdb__wal_format_put_writer(start, a->writer);
     TRY(sdb__io_open(a->r.io, path, IO_OPEN_WRITE | IO_OPEN_CREATE, &file));
     status = sdb__io_truncate(file, 0); /* left by an attempt that a crash ended */
     if (status == SDB_OK) status = sdb__io_write(a->r.queue, file, start, sizeof start, 0);
@@ -253,7 +255,8 @@ static sdb_status finish(struct archiving *a, sdb_status status)
 }
 
 sdb_status sdb__wal_archive_begin(struct wal *wal, uint64_t restored_ms,
-                                  const struct wal_statement *statement)
+                                  const struct wal_statement *statement,
+                                  const struct wal_writer *writer)
 {
     const struct wal_header header = {
         .identity = wal->identity, .number = wal->head->number, .first_lsn = wal->head->first_lsn,
@@ -264,6 +267,7 @@ sdb_status sdb__wal_archive_begin(struct wal *wal, uint64_t restored_ms,
                               wal->archive);
 
     a.statement = statement;
+    a.writer = writer;
     if (status == SDB_OK) status = write_mark(&a, "begin", header);
     return finish(&a, status);
 }
@@ -367,7 +371,7 @@ static sdb_status look_into(struct wal_reader *r, struct wal_archived *log)
     return SDB_OK;
 }
 
-/* SDB_END if the file is absent, damaged, or of another log. */
+/* SDB_END if the file is absent, damaged, or of another log. Its bytes stay in the window. */
 static sdb_status read_mark(struct archiving *a, const char *name, uint64_t log_id,
                             struct wal_header *out_header)
 {
@@ -387,6 +391,31 @@ static sdb_status read_mark(struct archiving *a, const char *name, uint64_t log_
                ? SDB_OK : SDB_END;
 }
 
+sdb_status sdb__wal_archive_writer(struct io *io, const sdb_allocator *allocator,
+                                   const char *archive, uint64_t log_id,
+                                   struct wal_writer *out_writer)
+{
+    struct wal_header header;
+    struct archiving a;
+    sdb_status status = begin(&a, io, allocator, archive, &(struct wal_identity){.log_id = log_id},
+                              archive);
+
+    memset(out_writer, 0, sizeof *out_writer);
+    if (status == SDB_OK) status = read_mark(&a, "begin", log_id, &header);
+    if (status == SDB_OK) sdb__wal_format_get_writer(a.r.window, out_writer);
+    sdb__wal_window_done(&a.r);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static void note_writer(const uint8_t mark[WAL_SEGMENT_HEADER], struct wal_archived *log)
+{
+    struct wal_writer writer;
+
+    sdb__wal_format_get_writer(mark, &writer);
+    log->place = sdb__wal_place(writer.host, writer.path, writer.reference);
+    log->succession = writer.succession;
+}
+
 static sdb_status note_mark(struct archiving *a, bool is_end, struct wal_archived *log)
 {
     struct wal_header header;
@@ -398,6 +427,7 @@ static sdb_status note_mark(struct archiving *a, bool is_end, struct wal_archive
     *(is_end ? &log->ended_ms : &log->begun_ms) = header.statement.time_ms;
     if (is_end) log->end_lsn = header.end_lsn;
     else log->restored_ms = header.restored_ms;
+    if (!is_end) note_writer(a->r.window, log);
     log->has_ended = is_end;
     return SDB_OK;
 }
@@ -485,6 +515,37 @@ sdb_status sdb__wal_archive_list_all(struct io *io, const sdb_allocator *allocat
                                      struct wal_archived **out_logs, size_t *out_count)
 {
     return list_logs(io, allocator, archive, database_id, true, out_logs, out_count);
+}
+
+static sdb_status find_encrypted_record(struct wal_reader *r, bool *out_is_found)
+{
+    TRY(sdb__wal_window_list(r));
+    for (size_t i = 0; i < r->count && !*out_is_found; i++) {
+        struct wal_record record;
+        enum wal_found found;
+        uint8_t *at = NULL;
+
+        TRY(sdb__wal_window_open(r, r->numbers[i], &found));
+        if (found == WAL_FOUND_OURS)
+            TRY(sdb__wal_window_get(r, WAL_SEGMENT_HEADER, WAL_RECORD_HEADER, &at));
+        *out_is_found = at && sdb__wal_format_peek(at, r->header.file_bytes - WAL_SEGMENT_HEADER,
+                                                   &record) && record.is_encrypted;
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__wal_archive_is_encrypted(struct io *io, const sdb_allocator *allocator,
+                                         const char *archive, const struct wal_identity *identity,
+                                         bool *out_is_encrypted)
+{
+    struct archiving a;
+    sdb_status status = begin(&a, io, allocator, archive, identity, archive);
+
+    *out_is_encrypted = false;
+    a.r.folder = a.folder;
+    if (status == SDB_OK) status = find_encrypted_record(&a.r, out_is_encrypted);
+    sdb__wal_window_done(&a.r);
+    return status;
 }
 
 /* Takes over the log's id from the first segment that is this database's. */

@@ -16,13 +16,19 @@
 #define SDB_WAL_WAL_ARCHIVE_H
 
 #include "wal/wal.h"
+#include "wal/wal_writer.h"
 
 /*
  * Records that a new log with an archive has begun, so that a restore notices if it is missing.
  * `restored_ms` is the time of the restore if this is the first log after one, and otherwise 0.
  */
 SDB_MUST_USE sdb_status sdb__wal_archive_begin(struct wal *wal, uint64_t restored_ms,
-                                               const struct wal_statement *statement);
+                                               const struct wal_statement *statement,
+                                               const struct wal_writer *writer);
+/* Reads that writer back. Its path is empty if the log or its record is absent or damaged. */
+SDB_MUST_USE sdb_status sdb__wal_archive_writer(struct io *io, const sdb_allocator *allocator,
+                                                const char *archive, uint64_t log_id,
+                                                struct wal_writer *out_writer);
 /* Sets what the segments say that sdb__wal_trim archives from now on, in the same thread. */
 void sdb__wal_archive_state(struct wal *wal, const struct wal_statement *statement);
 
@@ -48,6 +54,8 @@ struct wal_archived {
     uint32_t features;  /* that its commits need */
     /* From the files "begin" and "end", which releases up to 0.4.0 do not write; otherwise 0. */
     uint64_t begun_ms, restored_ms, ended_ms, end_lsn;
+    struct wal_place place; /* of its writer, which releases up to 0.5.0 do not record */
+    enum wal_succession succession;
     bool has_ended;
     bool has_old_segment; /* one of those releases has archived a segment of it */
 };
@@ -75,6 +83,11 @@ SDB_MUST_USE sdb_status sdb__wal_archive_list_all(struct io *io, const sdb_alloc
                                                   const uint8_t database_id[16],
                                                   struct wal_archived **out_logs,
                                                   size_t *out_count);
+/* Whether a segment of an archived log begins with an encrypted record. */
+SDB_MUST_USE sdb_status sdb__wal_archive_is_encrypted(struct io *io, const sdb_allocator *allocator,
+                                                      const char *archive,
+                                                      const struct wal_identity *identity,
+                                                      bool *out_is_encrypted);
 /* The log of a database in a log's own folder. SDB_NOTFOUND: there is none. */
 SDB_MUST_USE sdb_status sdb__wal_archive_look(struct io *io, const sdb_allocator *allocator,
                                               const char *folder, const uint8_t database_id[16],

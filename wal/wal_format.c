@@ -37,7 +37,11 @@ enum {
     AT_TIME = 80,
     AT_END_LSN = 88,
     AT_RESTORED = 96,
-    AT_ZEROS = 104,
+    AT_REFERENCE = 104,
+    AT_SUCCESSION = 112,
+    AT_HOST = 120,
+    AT_PATH = AT_HOST + WAL_HOST_BYTES,
+    AT_ZEROS = AT_PATH + WAL_WRITER_PATH_BYTES,
     AT_DIGEST = WAL_SEGMENT_HEADER - 8
 };
 
@@ -54,7 +58,7 @@ enum {
 
 static_assert(AT_DATABASE + sizeof((struct wal_identity *)0)->database_id == AT_LOG, "id is 16");
 static_assert(AT_FORMAT == sizeof magic && AT_FEATURES == AT_FORMAT + 4, "fields touch");
-static_assert(AT_RESTORED + 8 == AT_ZEROS && AT_ZEROS < AT_DIGEST, "fields end before digest");
+static_assert(AT_RESTORED + 8 == AT_REFERENCE && AT_ZEROS < AT_DIGEST, "fields end before digest");
 static_assert(AT_CHECKSUM + 8 == WAL_RECORD_HEADER, "the checksum ends the header");
 static_assert(WAL_RECORD_HEADER % WAL_ALIGN == 0, "the payload is aligned");
 static_assert(WAL_SEGMENT_HEADER % WAL_ALIGN == 0, "the first record is aligned");
@@ -137,6 +141,38 @@ sdb_status sdb__wal_format_get_header(const uint8_t from[WAL_SEGMENT_HEADER],
     if (out_header->file_bytes % WAL_ALIGN || out_header->first_lsn % WAL_ALIGN) return SDB_CORRUPT;
     if (out_header->first_lsn > UINT64_MAX - out_header->file_bytes) return SDB_CORRUPT;
     return SDB_OK;
+}
+
+void sdb__wal_format_put_writer(uint8_t to[WAL_SEGMENT_HEADER], const struct wal_writer *writer)
+{
+    put_u64(to + AT_REFERENCE, writer->reference);
+    put_u64(to + AT_SUCCESSION, writer->succession);
+    memcpy(to + AT_HOST, writer->host, strlen(writer->host) + 1);
+    memcpy(to + AT_PATH, writer->path, strlen(writer->path) + 1);
+    put_u64(to + AT_DIGEST, sdb__digest(to, AT_DIGEST, 0));
+}
+
+void sdb__wal_format_get_writer(const uint8_t from[WAL_SEGMENT_HEADER],
+                                struct wal_writer *out_writer)
+{
+    const uint64_t succession = get_u64(from + AT_SUCCESSION);
+
+    memset(out_writer, 0, sizeof *out_writer);
+    if (!from[AT_PATH] || from[AT_PATH - 1] || from[AT_ZEROS - 1]) return;
+    out_writer->reference = get_u64(from + AT_REFERENCE);
+    if (succession <= WAL_STARTS_ARCHIVE) out_writer->succession = (enum wal_succession)succession;
+    memcpy(out_writer->host, from + AT_HOST, sizeof out_writer->host);
+    memcpy(out_writer->path, from + AT_PATH, sizeof out_writer->path);
+}
+
+static uint64_t digest_of_text(const char *text)
+{
+    return *text ? sdb__digest(text, strlen(text), 0) | 1 : 0;
+}
+
+struct wal_place sdb__wal_place(const char *host, const char *path, uint64_t reference)
+{
+    return (struct wal_place){digest_of_text(host), digest_of_text(path), reference};
 }
 
 /* mix: one step of splitmix64 from the state `lsn`; neighbouring places differ in all bits. */

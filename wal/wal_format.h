@@ -9,6 +9,7 @@
 #define SDB_WAL_WAL_FORMAT_H
 
 #include "wal/wal.h"
+#include "wal/wal_writer.h"
 
 enum {
     WAL_FORMAT = 1,
@@ -87,6 +88,12 @@ void sdb__wal_format_put_header(uint8_t to[WAL_SEGMENT_HEADER], const struct wal
  */
 SDB_MUST_USE sdb_status sdb__wal_format_get_header(const uint8_t from[WAL_SEGMENT_HEADER],
                                                    struct wal_header *out_header);
+
+/* Adds the writer to the header of an archive's file "begin", and renews the digest. */
+void sdb__wal_format_put_writer(uint8_t to[WAL_SEGMENT_HEADER], const struct wal_writer *writer);
+/* Reads it from a sound header. A malformed writer counts as not recorded. */
+void sdb__wal_format_get_writer(const uint8_t from[WAL_SEGMENT_HEADER],
+                                struct wal_writer *out_writer);
 
 /*
  * Completes the record at `record`, whose payload is in its place: header, padding, checksum. `raw`

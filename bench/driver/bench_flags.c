@@ -447,13 +447,15 @@ static bench_answer complete(bench_flags *flags)
     config->cache_bytes -= config->cache_bytes % MIB;
     flags->is_cache_raised = config->cache_bytes == 0;
     if (flags->is_cache_raised) config->cache_bytes = MIB;
-    if (!bench_flags_given(flags, "seed")) config->seed = bench_new_seed();
+    config->is_legacy = flags->program->is_legacy;
+    if (!bench_flags_given(flags, "seed")) config->seed = config->is_legacy ? 1 : bench_new_seed();
     config->generator.seed = config->seed;
     /* db_bench does not verify, so it starts a workload without the pages that this reads. */
     config->reopens = !flags->program->compares;
     config->is_paced = config->write_rate || config->read_rate || config->sine.paces_writes ||
                        config->sine.paces_mix;
-    config->updates = config->writes > config->reads ? config->writes : config->reads;
+    if (!config->is_legacy)
+        config->updates = config->writes > config->reads ? config->writes : config->reads;
     for (size_t i = 0; i < flags->workload_count; i++)
         config->transactions |= flags->workloads[i]->kind == BENCH_KIND_TRANSACTION;
     if (bench_flags_given(flags, "bloom_bits")) config->bloom_bits = &flags->bloom_bits;

@@ -131,6 +131,8 @@ SDB_MUST_USE sdb_status sdb__io_resolve(struct io *io, const sdb_allocator *allo
 #define IO_DECISION_PREFIX "sdb-commit-"
 /* True if `path` leads to the open file. Always false unless the backend is native. */
 bool sdb__io_is_same_file(const struct io_file *file, const char *path);
+/* The inode number of the file, or 0 if the backend has none. */
+uint64_t sdb__io_inode(const struct io_file *file);
 /* True if `path`, which begins with a resolved path, can neither be written nor created. */
 bool sdb__io_is_write_protected(const struct io *io, const char *path);
 /*

@@ -174,6 +174,13 @@ bool sdb__io_is_same_file(const struct io_file *file, const char *path)
            opened.st_ino == named.st_ino;
 }
 
+uint64_t sdb__io_inode(const struct io_file *file)
+{
+    struct stat about;
+
+    return sdb__io_is_native(file->io) && fstat(posix_fd(file), &about) == 0 ? about.st_ino : 0;
+}
+
 bool sdb__io_is_write_protected(const struct io *io, const char *path)
 {
     struct posix_name name = sdb__posix_name(io, path);

@@ -50,10 +50,15 @@ enum { IN_0_3 = 1, IN_0_4_0 = 2 };
     X(LEGACY_PARQUET_MIXED_TYPES, "parquet_mixed_types", IN_0_3)                                   \
     X(LEGACY_ARROW_INFERRED_TYPES, "arrow_inferred_types", IN_0_3)                                 \
     /* storage */                                                                                  \
+    X(LEGACY_LENIENT_RESTORE, "lenient_restore", IN_0_4_0)                                         \
+    X(LEGACY_DROPPED_KEYSPACE_STATUS, "dropped_keyspace_status", IN_0_4_0)                         \
+    X(LEGACY_CHANGE_STREAMS, "change_streams", IN_0_4_0)                                           \
+    X(LEGACY_GROWING_CACHE, "growing_cache", IN_0_4_0)                                             \
     /* tools */                                                                                    \
     X(LEGACY_RAW_MARKDOWN_VECTORS, "raw_markdown_vectors", IN_0_3)                                 \
     X(LEGACY_STAT_LABELS, "stat_labels", IN_0_3)                                                   \
     X(LEGACY_COLUMN_MODE, "column_mode", IN_0_3)                                                   \
+    X(LEGACY_STATUS_AND_BENCH, "status_and_bench", IN_0_4_0)                                       \
     /* the server and the S3 client */                                                             \
     X(LEGACY_S3_SELF_COPY, "s3_self_copy", IN_0_3)                                                 \
     X(LEGACY_UNCHECKED_CERTIFICATES, "unchecked_certificates", IN_0_3)                             \

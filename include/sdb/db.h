@@ -284,13 +284,18 @@ typedef struct sdb_options {
      * only during the call. Default: the database is not encrypted.
      */
     const sdb_encryption_key *encryption_key;
+    /*
+     * Behaviors of an earlier release, such as "0.4.0" (docs/upgrading.md). It is also the default
+     * of the handle's SQL connections. Copied. Default: none.
+     */
+    const char *compatibility;
 } sdb_options;
 
 #ifdef __cplusplus
 #define SDB_OPTIONS_INIT                                                                           \
     sdb_options{sizeof(sdb_options), 0, 0, 0, 0, 0, SDB_DURABILITY_DEFAULT, 0, SDB_BACKEND_AUTO,   \
                 nullptr, nullptr, nullptr, 0, SDB_CACHE_DEFAULT, 0, nullptr, 0, nullptr, 0,        \
-                SDB_COMPRESSION_NONE, 0, 0, 0, 0, 0, nullptr}
+                SDB_COMPRESSION_NONE, 0, 0, 0, 0, 0, nullptr, nullptr}
 #else
 #define SDB_OPTIONS_INIT ((sdb_options){.size = sizeof(sdb_options)})
 #endif
@@ -404,7 +409,8 @@ typedef struct sdb_restore_options {
     size_t size;                /* sizeof(sdb_restore_options), set by the caller */
     /*
      * As in sdb_options. Each restore whose result is archived there starts a branch. By default
-     * the history that was written last is followed, or that of the time until_ms.
+     * the history that was written last is followed, or that of the time until_ms. If a copy of
+     * the database may have written it, the restore fails unless `history` is set.
      */
     const char *archive_folder;
     const char *log_folder;     /* what a crash left: "-wal" folder of a database not open now */
@@ -418,10 +424,11 @@ typedef struct sdb_restore_options {
     const sdb_merge_operator *merge_operators; /* as in sdb_options: the log may need them */
     size_t merge_operator_count;
     const sdb_encryption_key *encryption_key; /* of the backup; the result keeps it */
-    /* The id of a log, from a result or a message: follow its history, and no later restore. */
+    /* The id of a log, from a result or a message: follow its history, and no later branch. */
     uint64_t history;
     /* Not 0: where commits are missing, stop before them and set log_ends_early, and not fail. */
     uint64_t allows_partial;
+    const char *compatibility; /* as in sdb_options */
 } sdb_restore_options;
 
 /* What was restored. */
@@ -450,10 +457,10 @@ typedef struct sdb_restore_result {
  * archived. Without archive_folder and log_folder it is as of the backup. out_result may be NULL.
  *
  * SDB_EXISTS: `path`, or what belongs to it, is there. SDB_NOTFOUND: commits up to the target are
- * missing, or the backup is of a later moment. SDB_INVALID: the target is in several histories, or
- * the log needs a newer release. SDB_CORRUPT: the backup or the log is damaged. The message names
- * the last commit that can be restored, or the histories. After a failure there is nothing at
- * `path`.
+ * missing, or the backup is of a later moment. SDB_INVALID: the target is in several histories or
+ * in that of a copy, or the log needs a newer release. SDB_CORRUPT: the backup or the log is
+ * damaged. The message names the last commit that can be restored, or the histories. After a
+ * failure there is nothing at `path`.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_restore(const char *backup, const char *path,
                                             const sdb_restore_options *options,

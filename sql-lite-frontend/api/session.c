@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/cache_size.h"
+#include "index/kv/core/database.h"
 #include "index/kv/core/erasure.h"
 #include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/api/clean_backup.h"
@@ -188,6 +189,7 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     if (!sql->options.file_bytes) sql->options.file_bytes = UINT64_C(64) << 30;
     if (!sql->options.morsel_rows) sql->options.morsel_rows = WORK_MORSEL;
     if (!sql->options.plan_bytes) sql->options.plan_bytes = PLAN_BYTES;
+    if (!sql->options.compatibility) sql->options.compatibility = db->compatibility;
     status = sql->options.compatibility ? sdb__compatibility_set(sql, sql->options.compatibility)
                                         : SDB_OK;
     sql->options.compatibility = NULL; /* the caller owns the text */

@@ -99,4 +99,15 @@ bench --histogram --readwritepercent=0 --value_size=1 --batch_size=100 \
 is "$(printf '%s\n' "$out" | sed -n 's/^Microseconds per//p' | xargs)" \
     "read: seek: update: merge: write: read: write: delete: op:" "a histogram for each operation"
 like "$out" '*per read:?Count: 5 *' "multireadrandom times whole batches"
+
+is "$(distinct_checksums --benchmarks=readmissing --repeat=2 --compatibility=0.4.0)" 1 \
+    "with status_and_bench, the seed is fixed"
+bench --compatibility status_and_bench --histogram --writes=50 --seek_nexts=2 \
+    --benchmarks=fillseq,seekrandom,updaterandom,deleteseq
+like "$out" '*NoCompression?---*500 operations; (500 of 500 found)*updaterandom*500 operations;?M*' \
+    "a partial fill is completed, and the lines are those of 0.4.0"
+is "$(printf '%s\n' "$out" | sed -n 's/^Microseconds per//p' | xargs)" \
+    "write: read: read: write:" "and so are the histograms"
+bench --benchmarks=fillseq --compatibility
+like "$status:$err" "2:*--compatibility must be*" "the option needs a value"
 done_testing

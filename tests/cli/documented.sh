@@ -14,7 +14,7 @@ options=$(
     for command in "kv get" "kv put" "kv merge" "kv del" "kv ttl" "kv scan" "kv count" \
         "doc insert" "doc find" "doc update" "doc delete" "doc aggregate" "doc index" \
         "kv train" "snapshot make" "snapshot list" "snapshot drop" serve "token create" \
-        "cluster create-keyspace" lock $subcommands shell; do
+        "archive list" "cluster create-keyspace" lock $subcommands shell; do
         # shellcheck disable=SC2086
         "$sdb" help $command
     done | sed -n 's/^  --\([a-z0-9-]*\).*/\1/p'

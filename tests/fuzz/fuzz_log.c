@@ -163,6 +163,23 @@ static void try_archive(struct io *io, const struct wal_replay *expected, uint64
     sdb__mem_free(&sdb__mem_default, logs);
 }
 
+/* Any bytes give a writer with terminated texts, which is stored and read back unchanged. */
+static void try_writer(const uint8_t *data, size_t size)
+{
+    uint8_t header[WAL_SEGMENT_HEADER] = {0};
+    struct wal_writer writer, again;
+
+    if (size) memcpy(header, data, size < sizeof header ? size : sizeof header);
+    sdb__wal_format_get_writer(header, &writer);
+    must(memchr(writer.host, 0, sizeof writer.host) && memchr(writer.path, 0, sizeof writer.path));
+    must(writer.succession <= WAL_STARTS_ARCHIVE);
+    memset(header, 0, sizeof header);
+    sdb__wal_format_put_writer(header, &writer);
+    sdb__wal_format_get_writer(header, &again);
+    must(!strcmp(again.host, writer.host) && !strcmp(again.path, writer.path));
+    must(again.reference == writer.reference && again.succession == writer.succession);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     unsigned mode = size ? data[0] : 0, segments = (mode & 1) ? 1 + (mode >> 2 & 3) : 1;
@@ -172,6 +189,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     sdb_status status;
     struct io *io;
 
+    try_writer(data, size);
     must(sdb__io_new_memory(&sdb__mem_default, &io) == SDB_OK);
     must(sdb__io_folder_make(io, FOLDER) == SDB_OK);
     for (unsigned i = 0; i < segments; i++)

@@ -32,6 +32,7 @@ int cmd_import(struct tool *tool, const struct args *args);
 int cmd_export(struct tool *tool, const struct args *args);
 int cmd_backup(struct tool *tool, const struct args *args);
 int cmd_archive_forget(struct tool *tool, const struct args *args);
+int cmd_archive_list(struct tool *tool, const struct args *args);
 int cmd_restore(struct tool *tool, const struct args *args);
 int cmd_bench(struct tool *tool, const struct args *args);
 /* Whether the words have an option that `command` lacks; cmd_bench_flags then runs them. */

@@ -12,6 +12,7 @@
 #include "engine/text/timestamp.h"
 #include "index/kv/recovery/restore_plan.h"
 #include "tools/commands/commands.h"
+#include "tools/common/encode.h"
 #include "tools/common/progress.h"
 
 /* Reads digits to the end of the text; 0 is no number. */
@@ -101,23 +102,54 @@ static void report(const sdb_restore_result *result, const char *file, const cha
                      (unsigned long long)result->history, tool_number(result->other_histories));
 }
 
+static void add_choice(void *context, const struct restore_choice *choice)
+{
+    struct bytebuf *text = context;
+    char time[TIMESTAMP_TEXT_BYTES];
+
+    bytebuf_add_format(text, "  --history %016llx  up to commit %s of %s",
+                       (unsigned long long)choice->history, tool_number(choice->last_commit),
+                       sdb__timestamp_format_ms(choice->last_ms, time));
+    if (choice->writer.path[0]) {
+        bytebuf_add_text(text, ", written by ");
+        encode_shown(text, choice->writer.path, strlen(choice->writer.path));
+    }
+    if (choice->writer.host[0]) {
+        bytebuf_add_text(text, " on ");
+        encode_shown(text, choice->writer.host, strlen(choice->writer.host));
+    }
+    bytebuf_add_text(text, choice->is_copy ? " (may be a copy)\n" : "\n");
+}
+
+static int fail_with_choices(struct tool *tool, sdb_status status, struct bytebuf *choices)
+{
+    const int done = tool_fail_status(tool, status);
+
+    if (choices->size)
+        (void)fprintf(stderr, "The histories of this backup are:\n%s", bytebuf_text(choices));
+    bytebuf_done(choices);
+    return done;
+}
+
 static sdb_status restore(const char *source, const char *file, const sdb_restore_options *options,
-                          sdb_restore_result *result, char out_warning[RESTORE_WARNING_BYTES])
+                          struct restore_report *notes, sdb_restore_result *result)
 {
     EACH_TOOL_WITH(feature, restore_archived)
         if (sdb_s3_is_url(source))
             return (*feature)->restore_archived(source, file, options, result);
-    return sdb__restore_with_warning(source, file, options, result, out_warning);
+    return sdb__restore_with_report(source, file, options, notes, result);
 }
 
 int restore_forward(struct tool *tool, const struct args *args)
 {
     sdb_restore_options options = {.size = sizeof options, .progress = show,
-                                   .encryption_key = tool->options.encryption_key};
+                                   .encryption_key = tool->options.encryption_key,
+                                   .compatibility = tool->compatibility};
     sdb_restore_result result = {.size = sizeof result};
     const char *source = args->operand[0].text, *file = args->operand[1].text;
     const bool is_s3 = sdb_s3_is_url(source);
-    char warning[RESTORE_WARNING_BYTES] = "";
+    struct bytebuf choices = {0};
+    struct restore_report notes = {.on_choice = add_choice, .context = &choices};
     struct progress progress;
     sdb_status status;
     double seconds;
@@ -138,13 +170,13 @@ int restore_forward(struct tool *tool, const struct args *args)
     options.log_folder = args_text(args, OPTION_LOG);
     options.progress_context = &progress;
     progress_begin(&progress, "restoring", PROGRESS_BYTES);
-    status = restore(source, file, &options, &result, warning);
+    status = restore(source, file, &options, &notes, &result);
     seconds = progress_end(&progress);
-    if (status != SDB_OK) return tool_fail_status(tool, status);
+    if (status != SDB_OK) return fail_with_choices(tool, status, &choices);
     report(&result, file, is_s3 ? "after the checkpoint" : "after the backup", seconds,
            args_has(args, OPTION_JSON));
-    if (warning[0])
-        tool_note("sdb: warning: %s", warning);
+    if (notes.warning[0])
+        tool_note("sdb: warning: %s", notes.warning);
     else if (result.log_ends_early)
         tool_note("sdb: warning: the archived log ends with commit %s, before %s; any later "
                   "commits are missing from %s", tool_number(result.commit),

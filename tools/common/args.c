@@ -470,13 +470,16 @@ static int take_size(const struct tool *tool, const struct args *args, enum opti
                        table[id].name, text);
 }
 
-int args_compatibility(struct tool *tool, const struct args *args)
+int args_compatibility(struct tool *tool, const struct command *command, const struct args *args)
 {
+    const bool opens_files = command->accepts & ACCEPT(BACKEND);
+
     if (!args_has(args, OPTION_COMPATIBILITY)) return STATUS_DONE;
     tool->compatibility = args_text(args, OPTION_COMPATIBILITY);
     if (sdb__legacy_parse("--compatibility", tool->compatibility, &tool->legacy) != SDB_OK)
         return tool_misuse(tool, "%s", sdb_errmsg());
-    if (tool->legacy && args->count && tool_is_url(args->operand[0].text))
+    tool->options.compatibility = tool->compatibility;
+    if (tool->legacy && opens_files && args->count && tool_is_url(args->operand[0].text))
         return tool_misuse(tool, "--compatibility needs a file; a server has its own "
                            "setting compatibility");
     return STATUS_DONE;

@@ -236,8 +236,8 @@ int args_backend(struct tool *tool, const struct args *args);
 /* Puts the other options of ACCEPT_OPENING into tool->options. */
 int args_opening(struct tool *tool, const struct args *args);
 
-/* Puts --compatibility into tool->compatibility. */
-int args_compatibility(struct tool *tool, const struct args *args);
+/* Puts --compatibility into the tool and its options. */
+int args_compatibility(struct tool *tool, const struct command *command, const struct args *args);
 
 /* The name of an option, without its dashes. */
 const char *args_option_name(enum option_id id);

@@ -94,6 +94,8 @@ struct tool_feature {
     tool_open_fn *open_archived;
     sdb_status (*restore_archived)(const char *url, const char *path,
                                    const sdb_restore_options *options, sdb_restore_result *result);
+    /* Takes over `sdb archive list` for such a URL. */
+    int (*list_archived)(struct tool *tool, const struct args *args);
 };
 
 /* Ends with NULL. */

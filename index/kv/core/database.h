@@ -147,6 +147,8 @@ struct sdb_db {
     sdb_allocator own_allocator;
     const sdb_allocator *allocator;
     sdb_options options; /* with defaults filled in */
+    char *compatibility; /* the copy that options.compatibility points to, or NULL */
+    uint64_t legacy;     /* its set of behaviors (engine/legacy/behaviors.h) */
     char *path;                    /* as the caller gave it, for messages */
     char *real_path, *wal_folder;  /* resolved */
     char *archive; /* folder that keeps segments of the log; NULL: none */

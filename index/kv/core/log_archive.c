@@ -22,13 +22,10 @@
 #include "engine/base/status.h"
 #include "engine/pager/archive_mark.h"
 #include "engine/remote/rados/rados_io.h"
+#include "index/kv/core/archive_writer.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/database.h"
 #include "wal/wal_archive.h"
-
-#define REFERENCE_SUFFIX "-archref"
-
-enum { REFERENCE_PATH_BYTES = ARCHIVE_LINK_PATH_BYTES + sizeof REFERENCE_SUFFIX };
 
 /* ---- NAME-archref ------------------------------------------------------------------------- */
 
@@ -232,11 +229,25 @@ static sdb_status store_link(sdb_db *db)
     return info.warning[0] ? FAIL(SDB_INVALID, "%s", info.warning) : SDB_OK;
 }
 
-void sdb__log_archive_remember(sdb_db *db)
+static APART sdb_status find_succession(sdb_db *db, enum wal_succession *out_succession)
 {
+    struct archive_link link;
+
+    TRY(find_link(db, sdb__pager_superblock(db->pager), &link));
+    return sdb__archive_writer_succession(db, &link, out_succession);
+}
+
+enum wal_succession sdb__log_archive_remember(sdb_db *db)
+{
+    enum wal_succession succession = WAL_SUCCESSION_UNKNOWN;
+
     ASSERT_HELD(&db->checkpoint_lock);
     ASSERT_HELD(&db->commit_lock);
-    (void)sdb__background_result(db, SDB_BACKGROUND_ARCHIVE, store_link(db));
+    const sdb_status found = has_own_archive(db) ? find_succession(db, &succession) : SDB_OK;
+    const sdb_status stored = store_link(db);
+
+    (void)sdb__background_result(db, SDB_BACKGROUND_ARCHIVE, stored != SDB_OK ? stored : found);
+    return succession;
 }
 
 sdb_status sdb__log_archive_clear(sdb_db *db)
@@ -265,15 +276,18 @@ static struct wal_statement make_statement(const sdb_db *db)
         .time_ms = sdb__pager_now_ms()};
 }
 
-void sdb__log_archive_begin(sdb_db *db, struct wal *wal)
+void sdb__log_archive_begin(sdb_db *db, struct wal *wal, enum wal_succession succession)
 {
     if (!has_own_archive(db)) return;
     const struct superblock *superblock = sdb__pager_superblock(db->pager);
     const uint64_t restored_ms = superblock->lsn_skipped ? superblock->restored_ms : 0;
     const struct wal_statement statement = make_statement(db);
+    struct wal_writer writer;
+    sdb_status status = sdb__archive_writer_describe(db, &writer);
 
-    (void)sdb__background_result(db, SDB_BACKGROUND_ARCHIVE,
-                                 sdb__wal_archive_begin(wal, restored_ms, &statement));
+    writer.succession = succession;
+    if (status == SDB_OK) status = sdb__wal_archive_begin(wal, restored_ms, &statement, &writer);
+    (void)sdb__background_result(db, SDB_BACKGROUND_ARCHIVE, status);
 }
 
 void sdb__log_archive_prepare_trim(sdb_db *db)

@@ -6,6 +6,7 @@
 #include <sdb/backup.h>
 
 #include "wal/wal.h"
+#include "wal/wal_writer.h"
 
 /* At a writable open, before recovery: uses the remembered archive, unless the caller gave one. */
 SDB_MUST_USE sdb_status sdb__log_archive_adopt(sdb_db *db);
@@ -13,9 +14,10 @@ SDB_MUST_USE sdb_status sdb__log_archive_adopt(sdb_db *db);
 /*
  * The two steps around the superblock that announces a new log, under checkpoint_lock and
  * commit_lock. A commit does not need the archive, so their failures are background errors.
+ * The second takes the result of the first.
  */
-void sdb__log_archive_remember(sdb_db *db);
-void sdb__log_archive_begin(sdb_db *db, struct wal *wal);
+enum wal_succession sdb__log_archive_remember(sdb_db *db);
+void sdb__log_archive_begin(sdb_db *db, struct wal *wal, enum wal_succession succession);
 
 /* Has the segments that the next trim archives state their features. Under checkpoint_lock. */
 void sdb__log_archive_prepare_trim(sdb_db *db);

@@ -21,6 +21,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/overlay.h"
+#include "engine/legacy/behaviors.h"
 #include "engine/pager/file_check.h"
 #include "engine/pager/pager_erase.h"
 #include "engine/remote/rados/rados_io.h"
@@ -111,6 +112,15 @@ static char *with_suffix(const sdb_db *db, const char *suffix)
     return text;
 }
 
+static sdb_status keep_compatibility(sdb_db *db)
+{
+    if (!db->options.compatibility) return SDB_OK;
+    db->compatibility = sdb__mem_strdup(db->allocator, db->options.compatibility);
+    db->options.compatibility = db->compatibility;
+    if (!db->compatibility) return SDB_NOMEM;
+    return sdb__legacy_parse("options: compatibility", db->compatibility, &db->legacy);
+}
+
 sdb_status sdb__db_new(const char *path, const sdb_options *options, sdb_db **out_db)
 {
     sdb_db *db = sdb__mem_zalloc(options->allocator, 1, sizeof *db);
@@ -134,7 +144,7 @@ sdb_status sdb__db_new(const char *path, const sdb_options *options, sdb_db **ou
     }
     db->merge_threads = options->flags & SDB_OPEN_NO_THREADS ? 1 : options->merge_threads;
     sdb__fork_watch_add(&db->fork_watch, sdb__db_after_fork, db);
-    return db->path ? SDB_OK : SDB_NOMEM;
+    return db->path ? keep_compatibility(db) : SDB_NOMEM;
 }
 
 /* Frees a handle in any state of completion; writes nothing. */
@@ -168,6 +178,7 @@ void sdb__db_free(sdb_db *db)
     if (!parent) sdb__io_close(db->file);
     if (db->owns_io) sdb__io_free(db->io);
     sdb__mem_free(db->allocator, db->archive);
+    sdb__mem_free(db->allocator, db->compatibility);
     sdb__mem_free(db->allocator, db->old_log.folder);
     sdb__mem_free(db->allocator, db->wal_folder);
     sdb__mem_free(db->allocator, db->real_path);

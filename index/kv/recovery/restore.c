@@ -18,6 +18,7 @@
 
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
+#include "engine/legacy/behaviors.h"
 #include "engine/remote/rados/rados_io.h"
 #include "engine/text/timestamp.h"
 #include "index/kv/core/database.h"
@@ -42,7 +43,8 @@ struct restore {
     struct restore_plan plan;
     sdb_phase phase;
     sdb_restore_result result;
-    char *warning;             /* RESTORE_WARNING_BYTES; see sdb__restore_with_warning */
+    struct restore_report *report;
+    bool is_lenient;           /* LEGACY_LENIENT_RESTORE */
 };
 
 /* ---- what there is ------------------------------------------------------------------------ */
@@ -105,7 +107,11 @@ static sdb_status make_plan(struct restore *r, struct cipher *cipher)
                                     .cipher = cipher, .progress = tell, .context = r};
     r->phase = SDB_PHASE_REPLAY;
     TRY(sdb__timeline_load(&r->timeline));
-    TRY(sdb__restore_plan(&r->timeline, &r->options, &r->plan));
+    const sdb_status status = sdb__restore_plan(&r->timeline, &r->options, r->is_lenient, &r->plan);
+
+    if (status == SDB_INVALID && r->report->on_choice)
+        sdb__restore_plan_choices(&r->timeline, r->report->on_choice, r->report->context);
+    TRY(status);
     if (r->archive_folder && !r->timeline.has_database && r->plan.last == r->timeline.logs)
         return FAIL(SDB_NOTFOUND, "the archive %s has no log for the backup %s" BACKUP_MERGED_HINT,
                     r->archive_folder, r->backup);
@@ -213,7 +219,12 @@ static sdb_status check_end(struct restore *r)
 
     if (r->plan.gap_is_later || (o->until_ms && o->until_ms == r->from.written_ms && !has_log))
         return SDB_OK;
-    TRY(sdb__restore_plan_explain(&r->timeline, &r->plan, r->db->last_commit));
+    if (r->is_lenient && r->plan.ends_in_open_log)
+        (void)snprintf(r->report->warning, RESTORE_WARNING_BYTES, "the database is running or has "
+                       "crashed, and its commits after %" PRIu64 " are not archived yet",
+                       r->db->last_commit);
+    else
+        TRY(sdb__restore_plan_explain(&r->timeline, &r->plan, r->db->last_commit));
     if (o->until_commit || o->until_lsn)
         return FAIL(SDB_NOTFOUND, "the log ends with commit %" PRIu64 " at LSN %" PRIu64
                     ", before the restore target%s", r->db->last_commit, r->result.lsn,
@@ -222,7 +233,7 @@ static sdb_status check_end(struct restore *r)
         return FAIL(SDB_NOTFOUND, "the backup is of %s, before the restore target, and %s",
                     sdb__timestamp_format_ms(r->from.written_ms, time),
                     has_log ? "the log does not reach it" : "no archive was given (--archive)");
-    r->result.log_ends_early = sdb__restore_plan_warn(&r->timeline, &r->plan, r->warning) ||
+    r->result.log_ends_early = sdb__restore_plan_warn(&r->timeline, &r->plan, r->report->warning) ||
                                is_time_open || (has_log && !has_log_of_backup(r));
     return SDB_OK;
 }
@@ -262,7 +273,8 @@ static sdb_status replay_all(struct restore *r)
     status = reached ? SDB_OK : check_end(r);
     if (status != SDB_OK && !r->options.allows_partial) return offer_partial(r, status);
     if (status != SDB_OK && r->plan.may_be_undone)
-        (void)snprintf(r->warning, RESTORE_WARNING_BYTES, "%.300s; %s", sdb_errmsg(), UNDONE_NOTE);
+        (void)snprintf(r->report->warning, RESTORE_WARNING_BYTES, "%.300s; %s", sdb_errmsg(),
+                       UNDONE_NOTE);
     r->result.log_ends_early |= status != SDB_OK;
     r->result.commit = r->db->last_commit;
     r->result.commits = r->db->last_commit - r->from.commit;
@@ -360,22 +372,25 @@ static sdb_status restore(struct restore *r, const sdb_options *options)
 }
 
 static sdb_status restore_on(struct io *io, const char *backup, const char *path,
-                             const sdb_restore_options *given, sdb_restore_result *out_result,
-                             char out_warning[RESTORE_WARNING_BYTES])
+                             const sdb_restore_options *given, struct restore_report *report,
+                             sdb_restore_result *out_result)
 {
     struct restore r = {.io = io, .allocator = &sdb__mem_default, .backup = backup,
                         .timeline.allocator = &sdb__mem_default, .result.size = sizeof r.result};
     sdb_options options = SDB_OPTIONS_INIT, filled;
+    uint64_t legacy = 0;
     sdb_status status;
 
-    r.warning = out_warning;
-    out_warning[0] = '\0';
+    r.report = report;
     if (given) {
         if (given->size < sizeof(size_t))
             return FAIL(SDB_INVALID, "sdb_restore: set options->size to "
                         "sizeof(sdb_restore_options) first");
         memcpy(&r.options, given, given->size < sizeof r.options ? given->size : sizeof r.options);
     }
+    if (r.options.compatibility)
+        TRY(sdb__legacy_parse("sdb_restore: compatibility", r.options.compatibility, &legacy));
+    r.is_lenient = legacy_has(legacy, LEGACY_LENIENT_RESTORE);
     options.cache_bytes = r.options.cache_bytes;
     options.encryption_key = r.options.encryption_key;
     options.merge_operators = r.options.merge_operators;
@@ -401,15 +416,12 @@ static sdb_status restore_on(struct io *io, const char *backup, const char *path
 sdb_status sdb__restore(struct io *io, const char *backup, const char *path,
                         const sdb_restore_options *given, sdb_restore_result *out_result)
 {
-    char warning[RESTORE_WARNING_BYTES];
-
-    return restore_on(io, backup, path, given, out_result, warning);
+    return restore_on(io, backup, path, given, &(struct restore_report){0}, out_result);
 }
 
-sdb_status sdb__restore_with_warning(const char *backup, const char *path,
-                                     const sdb_restore_options *options,
-                                     sdb_restore_result *out_result,
-                                     char out_warning[RESTORE_WARNING_BYTES])
+sdb_status sdb__restore_with_report(const char *backup, const char *path,
+                                    const sdb_restore_options *options,
+                                    struct restore_report *report, sdb_restore_result *out_result)
 {
     struct io *io;
     sdb_status status;
@@ -421,7 +433,7 @@ sdb_status sdb__restore_with_warning(const char *backup, const char *path,
     if (sdb_rados_is_url(backup))
         return FAIL(SDB_INVALID, "a database in Ceph is copied with 'sdb backup' or sdb_backup");
     TRY(sdb__io_new_for_path(path, IO_ACCESS_CREATE, SDB_BACKEND_POSIX, &sdb__mem_default, &io));
-    status = restore_on(io, backup, path, options, out_result, out_warning);
+    status = restore_on(io, backup, path, options, report, out_result);
     sdb__io_free(io);
     return status;
 }
@@ -429,7 +441,5 @@ sdb_status sdb__restore_with_warning(const char *backup, const char *path,
 sdb_status sdb_restore(const char *backup, const char *path, const sdb_restore_options *options,
                        sdb_restore_result *out_result)
 {
-    char warning[RESTORE_WARNING_BYTES];
-
-    return sdb__restore_with_warning(backup, path, options, out_result, warning);
+    return sdb__restore_with_report(backup, path, options, &(struct restore_report){0}, out_result);
 }

@@ -6,6 +6,7 @@
  * branches that began after it. A commit or an LSN then selects the one log that has it. Otherwise
  * the history that was written last is chosen, even if it has a gap, since an older one would lack
  * commits without a word. Times only rank branches: a single history is followed whatever they say.
+ * A history that a copy of the database may have written is followed only if it is named.
  */
 #include "index/kv/recovery/restore_plan.h"
 
@@ -24,6 +25,7 @@ struct planner {
     struct timeline_log *named; /* the log that the history must include; NULL: any */
     struct timeline_log *end;   /* of the array of logs */
     const struct timeline_log *own; /* see find_own_log */
+    bool prefers_original;
 };
 
 /* When the log was last written. If that is unknown, it counts as the latest. */
@@ -108,6 +110,16 @@ static bool was_abandoned_before_backup(const struct planner *p, const struct ti
            (p->own && log->archived.first_lsn <= backup->lsn);
 }
 
+/* True for a restored file that has an id of its own, or whose original is still in its place. */
+static bool is_ignored_copy(const struct planner *p, const struct timeline_log *log)
+{
+    const struct timeline *timeline = p->timeline;
+
+    return p->prefers_original && log->starts_copy && log->is_restore && !log->is_on_path &&
+           (!sdb__timeline_same_database(log, timeline->logs) ||
+            (timeline->original && !timeline->is_replaced));
+}
+
 static bool is_allowed(const struct planner *p, const struct timeline_log *log)
 {
     const uint64_t until_ms = p->target->until_ms;
@@ -115,6 +127,7 @@ static bool is_allowed(const struct planner *p, const struct timeline_log *log)
 
     if (!log->link || (log->parent && !log->parent->is_allowed)) return false;
     if (log->is_on_path || log == p->timeline->logs) return true;
+    if (is_ignored_copy(p, log)) return false;
     if (!p->target->until_commit && !p->target->until_lsn && was_abandoned_before_backup(p, log))
         return false;
     /* A later branch does not count, except as evidence of earlier commits that are missing. */
@@ -122,7 +135,8 @@ static bool is_allowed(const struct planner *p, const struct timeline_log *log)
         (log->link != TIMELINE_GAP || timeline_fork_lsn(log) <= log->parent->end_lsn))
         return false;
     if (!named) return true;
-    if (log <= named || (p->target->history && log->is_restore)) return false;
+    if (log <= named || (p->target->history && (log->is_restore || log->starts_copy)))
+        return false;
     if (!log->parent) return !log->first_commit || log->first_commit - 1 > named->last_commit;
     return log->parent == named || !log->parent->is_on_path;
 }
@@ -169,8 +183,20 @@ static const struct timeline_log *end_of_branch(const struct planner *p,
                                                 const struct timeline_log *log)
 {
     for (const struct timeline_log *later = log + 1; later < p->end; later++)
-        if (later->parent == log && !later->is_restore && later->link != TIMELINE_GAP) log = later;
+        if (later->parent == log && !later->is_restore && !later->starts_copy &&
+            later->link != TIMELINE_GAP)
+            log = later;
     return log;
+}
+
+/* True if the original had left the place of `other` on its way to `chosen`, and for good. */
+static bool has_left_place(const struct timeline_log *chosen, const struct timeline_log *other)
+{
+    if (wal_same_place(&chosen->original, &other->original)) return true;
+    for (const struct timeline_log *log = chosen; log->parent; log = log->parent)
+        if (!log->parent->original.path || wal_same_place(&log->parent->original, &other->original))
+            return other->last_ms <= first_write_ms(log);
+    return false;
 }
 
 /* The marked path ends at `chosen`. Fails unless it is clear that it has replaced `other`. */
@@ -187,6 +213,8 @@ static sdb_status check_rival(const struct planner *p, const struct timeline_log
         return fail_ambiguous("diverge without a restore, as copies of a file do", chosen, other);
     if (restore ? other->last_ms > fork_ms(restore) : other->last_ms == chosen->last_ms)
         return fail_ambiguous("were written at the same time", chosen, other);
+    if (!chosen->is_copy && !other->is_copy && !has_left_place(chosen, other))
+        return fail_ambiguous("were written in different places", chosen, other);
     return SDB_OK;
 }
 
@@ -289,6 +317,27 @@ static sdb_status check_guess(const struct planner *p, const struct timeline_log
                 timeline_id(end_of_branch(p, last)), timeline_id(end_of_branch(p, first->parent)));
 }
 
+/* Fails if the restore would replay commits of a copy that the caller has not named. */
+static sdb_status check_copy(const struct planner *p, const struct timeline_log *last)
+{
+    const struct timeline_log *first = last, *original = p->timeline->logs;
+    const uint64_t until_ms = p->target->until_ms;
+
+    while (first->is_copy && (!first->starts_copy || (until_ms && first->first_ms > until_ms)))
+        first = first->parent;
+    if (!first->is_copy || (p->named && first <= p->named)) return SDB_OK;
+    for (const struct timeline_log *log = original + 1; log < p->end; log++)
+        if (log->link && log->link != TIMELINE_GAP && !log->is_copy && is_later(log, original))
+            original = log;
+    if (timeline_id(original))
+        return fail_ambiguous("may be in use, since the second was written by a copy that is not "
+                              "known to have replaced the original", original,
+                              end_of_branch(p, last));
+    return FAIL(SDB_INVALID, "the commits after the backup were written by a copy that is not "
+                "known to have replaced the original: choose --history %016" PRIx64 ", or restore "
+                "without the archive", timeline_id(end_of_branch(p, last)));
+}
+
 /* ---- signs of later commits --------------------------------------------------------------- */
 
 /* For a file at the original's path that has another id, and no log that follows the backup. */
@@ -376,20 +425,73 @@ static bool gap_hides_restore(const struct planner *p, const struct restore_plan
            (original->restored_ms > last->last_ms || original->lsn >= skipped_to);
 }
 
+/* Sets is_continued for the whole tree. A copy does not continue its original. */
+static void mark_continued(struct timeline *timeline)
+{
+    for (struct timeline_log *log = timeline->logs; log < timeline->logs + timeline->count; log++) {
+        log->is_continued = false;
+        if (log->parent && starts_at_parents_end(log) && !log->starts_copy)
+            log->parent->is_continued = true;
+    }
+}
+
+static bool ends_history(struct timeline_log *log)
+{
+    return log->link && last_before_gap(log) && !log->is_continued;
+}
+
 /* The leaves of the whole tree, except the one that the path leads to. */
 static uint64_t count_other_histories(const struct planner *p)
 {
-    struct timeline_log *log;
     uint64_t leaves = 0;
 
-    for (log = p->timeline->logs; log < p->end; log++) {
-        log->is_continued = false;
-        if (log->parent && starts_at_parents_end(log)) log->parent->is_continued = true;
-    }
-    for (log = p->timeline->logs; log < p->end; log++)
-        leaves += log->link && last_before_gap(log) && !log->is_continued;
+    mark_continued(p->timeline);
+    for (struct timeline_log *log = p->timeline->logs; log < p->end; log++)
+        leaves += ends_history(log);
     assert(leaves > 0);
     return leaves - 1;
+}
+
+void sdb__restore_plan_choices(struct timeline *timeline, restore_choice_fn fn, void *context)
+{
+    mark_continued(timeline);
+    for (struct timeline_log *log = timeline->logs; log < timeline->logs + timeline->count; log++) {
+        if (!ends_history(log) || !timeline_id(log)) continue;
+        const struct timeline_log *last = last_before_gap(log);
+        struct restore_choice choice = {.history = timeline_id(log), .is_copy = log->is_copy,
+                                        .last_commit = last->last_commit, .last_ms = last->last_ms};
+
+        if (timeline->archive_folder)
+            ASIDE(sdb__wal_archive_writer(timeline->io, timeline->allocator,
+                                          timeline->archive_folder, choice.history,
+                                          &choice.writer));
+        fn(context, &choice);
+    }
+}
+
+/* True if the database has gone on from a log whose end is not archived, so that log is gone. */
+static bool was_recovered(const struct timeline *timeline, const struct restore_plan *plan)
+{
+    const struct superblock *original = timeline->original;
+    const uint64_t id = timeline_id(plan->missing);
+
+    for (size_t i = 1; i < timeline->count; i++)
+        if (timeline->logs[i].archived.previous == id && !timeline->logs[i].archived.skipped)
+            return true;
+    if (!original || timeline->is_replaced || original->is_backup || original->log_id == id ||
+        original->restored_ms >= plan->missing->archived.begun_ms)
+        return false;
+    return original->history == id || plan->original_has_more;
+}
+
+static bool lacks_only_open_log(const struct planner *p, const struct restore_plan *plan)
+{
+    const struct timeline_log *missing = plan->missing;
+
+    if (!missing || !timeline_is_open(missing) || was_recovered(p->timeline, plan)) return false;
+    if (missing == plan->last) return !missing->is_damaged;
+    return missing->parent == plan->last && !missing->first_commit &&
+           timeline_fork_lsn(missing) == plan->last->end_lsn;
 }
 
 static void describe(const struct planner *p, struct restore_plan *plan)
@@ -412,13 +514,16 @@ static void describe(const struct planner *p, struct restore_plan *plan)
     plan->rival = find_rival(p, last);
     plan->may_be_undone = plan->rival || gap_hides_restore(p, plan);
     plan->other_histories = count_other_histories(p);
+    plan->ends_in_open_log = lacks_only_open_log(p, plan);
+    for (const struct timeline_log *log = p->timeline->logs; log < p->end && !p->named; log++)
+        if (is_ignored_copy(p, log)) plan->ignored = log;
 }
 
 sdb_status sdb__restore_plan(struct timeline *timeline, const sdb_restore_options *target,
-                             struct restore_plan *out_plan)
+                             bool prefers_original, struct restore_plan *out_plan)
 {
     struct planner p = {timeline, target, NULL, timeline->logs + timeline->count,
-                        find_own_log(timeline)};
+                        find_own_log(timeline), prefers_original};
     struct restore_plan plan = {.last = timeline->logs, .end_lsn = UINT64_MAX};
 
     if ((target->until_commit && target->until_commit == timeline->backup->commit) ||
@@ -426,6 +531,7 @@ sdb_status sdb__restore_plan(struct timeline *timeline, const sdb_restore_option
         *out_plan = plan;
         return SDB_OK;
     }
+    sdb__timeline_find_copies(timeline, p.own);
     TRY(find_named_log(&p));
     if (!timeline->backup->history && timeline->backup->commit && !target->history)
         TRY(check_unnamed_backup(&p));
@@ -437,27 +543,13 @@ sdb_status sdb__restore_plan(struct timeline *timeline, const sdb_restore_option
         TRY(choose_latest(&p, &plan));
     assert(plan.last && plan.last->link != TIMELINE_GAP && timeline->logs->is_on_path);
     TRY(check_guess(&p, plan.last));
+    TRY(check_copy(&p, plan.last));
     describe(&p, &plan);
     *out_plan = plan;
     return SDB_OK;
 }
 
 /* ---- what is missing ---------------------------------------------------------------------- */
-
-/* True if the database has gone on from a log whose end is not archived, so that log is gone. */
-static bool was_recovered(const struct timeline *timeline, const struct restore_plan *plan)
-{
-    const struct superblock *original = timeline->original;
-    const uint64_t id = timeline_id(plan->missing);
-
-    for (size_t i = 1; i < timeline->count; i++)
-        if (timeline->logs[i].archived.previous == id && !timeline->logs[i].archived.skipped)
-            return true;
-    if (!original || timeline->is_replaced || original->is_backup || original->log_id == id ||
-        original->restored_ms >= plan->missing->archived.begun_ms)
-        return false;
-    return original->history == id || plan->original_has_more;
-}
 
 static sdb_status explain_open_log(const struct timeline *timeline, const struct restore_plan *plan,
                                    uint64_t commit)
@@ -495,8 +587,7 @@ sdb_status sdb__restore_plan_explain(const struct timeline *timeline,
                     PRIx64 " is damaged or has another encryption key: a database that was "
                     "encrypted, decrypted or given a new data key needs a new backup", commit,
                     timeline_id(log));
-    if (log->archived.begun_ms && !log->archived.has_ended && !log->is_live)
-        return explain_open_log(timeline, plan, commit);
+    if (timeline_is_open(log)) return explain_open_log(timeline, plan, commit);
     if (log->is_incomplete)
         return FAIL(SDB_CORRUPT, "the log has a gap after commit %" PRIu64 " because a segment of "
                     "log %016" PRIx64 " is missing or corrupt at LSN %" PRIu64, commit,
@@ -519,5 +610,9 @@ bool sdb__restore_plan_warn(const struct timeline *timeline, const struct restor
     else if (plan->has_new_database)
         (void)snprintf(out_warning, RESTORE_WARNING_BYTES, "%.300s is another database now, and "
                        "this backup cannot reach its commits", timeline->original_path);
+    else if (plan->ignored)
+        (void)snprintf(out_warning, RESTORE_WARNING_BYTES, "the commits of a restored copy were "
+                       "left out; --history %016" PRIx64 " follows them",
+                       timeline_id(plan->ignored));
     return plan->rival || plan->has_new_database;
 }

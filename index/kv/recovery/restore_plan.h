@@ -17,26 +17,50 @@ struct restore_plan {
     bool may_be_undone;                 /* a restore to an unknown commit precedes those */
     bool has_new_database;              /* one that began empty has the original's path */
     const struct timeline_log *rival;   /* of a later history, which forks before the backup */
+    const struct timeline_log *ignored; /* the first log of a copy that was left out */
+    bool ends_in_open_log;              /* `missing` is the last log, and its writer has it */
     uint64_t other_histories;
 };
 
-/* SDB_INVALID if the target is ambiguous. SDB_NOTFOUND if the history that it names is unknown. */
+/* A history that descends from the backup. */
+struct restore_choice {
+    uint64_t history, last_commit, last_ms;
+    bool is_copy;
+    struct wal_writer writer; /* of its last log; empty if it cannot be read */
+};
+
+typedef void (*restore_choice_fn)(void *context, const struct restore_choice *choice);
+
+/* What a restore says beyond its result. */
+struct restore_report {
+    restore_choice_fn on_choice; /* gets each history if the target is ambiguous; may be NULL */
+    void *context;
+    char warning[RESTORE_WARNING_BYTES]; /* why the result may lack commits, or "" */
+};
+
+/*
+ * SDB_INVALID if the target is ambiguous. SDB_NOTFOUND if the history that it names is unknown.
+ * With `prefers_original`, restored copies that are known not to have replaced it are left out.
+ */
 SDB_MUST_USE sdb_status sdb__restore_plan(struct timeline *timeline,
-                                          const sdb_restore_options *target,
+                                          const sdb_restore_options *target, bool prefers_original,
                                           struct restore_plan *out_plan);
+
+/* After SDB_INVALID from that call: reports the histories, and keeps its message. */
+void sdb__restore_plan_choices(struct timeline *timeline, restore_choice_fn fn, void *context);
 
 /* Records why commits after `commit` are missing, if they are. Otherwise returns SDB_OK. */
 SDB_MUST_USE sdb_status sdb__restore_plan_explain(const struct timeline *timeline,
                                                   const struct restore_plan *plan, uint64_t commit);
 
-/* Says why a restore that reached the end of its history may be outdated. False if it is not. */
+/* Says why a restore that reached the end of its history may be outdated. True: log_ends_early. */
 bool sdb__restore_plan_warn(const struct timeline *timeline, const struct restore_plan *plan,
                             char out_warning[RESTORE_WARNING_BYTES]);
 
-/* restore.c: sdb_restore, with the reason for log_ends_early if one is known, or else "". */
-SDB_MUST_USE sdb_status sdb__restore_with_warning(const char *backup, const char *path,
-                                                  const sdb_restore_options *options,
-                                                  sdb_restore_result *out_result,
-                                                  char out_warning[RESTORE_WARNING_BYTES]);
+/* restore.c: sdb_restore with a report. */
+SDB_MUST_USE sdb_status sdb__restore_with_report(const char *backup, const char *path,
+                                                 const sdb_restore_options *options,
+                                                 struct restore_report *report,
+                                                 sdb_restore_result *out_result);
 
 #endif

@@ -49,6 +49,8 @@ struct log_scan {
     const struct timeline *timeline;
     struct timeline_log *log;
     uint64_t skips_until; /* a log whose first commit is at most this is not read further */
+    timeline_commit_fn fn; /* or NULL */
+    void *context;
 };
 
 static sdb_status note_commit(void *context, const struct wal_part *part)
@@ -67,6 +69,8 @@ static sdb_status note_commit(void *context, const struct wal_part *part)
     }
     log->last_commit = commit;
     log->last_ms = time_ms;
+    if (scan->fn)
+        TRY(scan->fn(scan->context, &(struct timeline_commit){commit, time_ms, part->lsn}));
     return log->first_commit <= scan->skips_until ? SDB_END : SDB_OK;
 }
 
@@ -78,10 +82,10 @@ static int report_scan(void *context, uint64_t done, uint64_t total)
 }
 
 /* Reads the log from its start_lsn on, and sets the fields that describe its commits. */
-static sdb_status scan_log(const struct timeline *timeline, struct timeline_log *log,
-                           uint64_t skips_until)
+static sdb_status run_scan(struct log_scan scan)
 {
-    struct log_scan scan = {timeline, log, skips_until};
+    const struct timeline *timeline = scan.timeline;
+    struct timeline_log *log = scan.log;
     struct wal_identity identity = log->archived.identity;
     struct wal_replay replay = {.end_lsn = log->start_lsn};
     const char *folders[2];
@@ -98,6 +102,21 @@ static sdb_status scan_log(const struct timeline *timeline, struct timeline_log 
     log->end_lsn = replay.end_lsn;
     log->is_damaged = status == SDB_CORRUPT || status == SDB_NOTFOUND || status == SDB_WRONG_KEY;
     return log->is_damaged || status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status scan_log(const struct timeline *timeline, struct timeline_log *log,
+                           uint64_t skips_until)
+{
+    return run_scan((struct log_scan){timeline, log, skips_until, NULL, NULL});
+}
+
+sdb_status sdb__timeline_each_commit(const struct timeline *timeline,
+                                     const struct timeline_log *log, timeline_commit_fn fn,
+                                     void *context)
+{
+    struct timeline_log probe = *log;
+
+    return run_scan((struct log_scan){timeline, &probe, 0, fn, context});
 }
 
 sdb_status sdb__timeline_commit_at(const struct timeline *timeline, const struct timeline_log *log,
@@ -327,7 +346,7 @@ static sdb_status list_logs(struct timeline *timeline)
     return timeline->log_folder ? add_live_log(timeline) : SDB_OK;
 }
 
-sdb_status sdb__timeline_load(struct timeline *timeline)
+static sdb_status index_logs(struct timeline *timeline)
 {
     TRY(list_logs(timeline));
     timeline->by_id = (struct timeline_log **)sdb__mem_zalloc(timeline->allocator, timeline->count,
@@ -338,6 +357,27 @@ sdb_status sdb__timeline_load(struct timeline *timeline)
         timeline->has_database |= sdb__timeline_same_database(&timeline->logs[i], timeline->logs);
     }
     qsort((void *)timeline->by_id, timeline->count - 1, sizeof(struct timeline_log *), compare_ids);
+    return SDB_OK;
+}
+
+sdb_status sdb__timeline_load_unlinked(struct timeline *timeline)
+{
+    TRY(index_logs(timeline));
+    for (size_t i = 1; i < timeline->count; i++) {
+        struct timeline_log *log = &timeline->logs[i];
+
+        TRY(survey_log(timeline, log, 0));
+        if (log->is_damaged && !log->first_commit && !timeline->cipher)
+            TRY(sdb__wal_archive_is_encrypted(timeline->io, timeline->allocator,
+                                              timeline->archive_folder, &log->archived.identity,
+                                              &log->needs_key));
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__timeline_load(struct timeline *timeline)
+{
+    TRY(index_logs(timeline));
     if (timeline->count > 1) TRY(find_original(timeline));
     TRY(survey_logs(timeline));
     TRY(compare_with_original(timeline));

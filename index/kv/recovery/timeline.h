@@ -31,13 +31,21 @@ struct timeline_log {
     uint64_t first_commit, last_commit;
     uint64_t first_ms, last_ms;
     bool is_damaged;    /* reading it failed at end_lsn */
+    bool needs_key;     /* it is encrypted, and there is no cipher; set only for a listing */
     bool is_incomplete; /* it has, or may have, commits after end_lsn */
 
     enum timeline_link link;
     struct timeline_log *parent; /* NULL for the backup, and if the log before it is missing */
     bool is_restore;             /* it starts a branch */
 
-    /* For restore_plan.c. */
+    /* Set by sdb__timeline_find_copies. */
+    struct wal_place original; /* where the backup's database is as of this log */
+    bool is_in_original;       /* the file at the original's path has its commits */
+    bool is_copy;              /* nothing shows that the backup's database has its commits */
+    bool starts_copy;          /* its parent is not of the same copy */
+
+    /* For restore_plan.c and archive_listing.c. */
+    uint64_t history; /* the last log of its branch */
     bool is_allowed, is_continued, is_on_path, precedes_backup;
     struct timeline_log *next;
 };
@@ -67,6 +75,8 @@ struct timeline {
  * is no error. Call sdb__timeline_done in any case.
  */
 SDB_MUST_USE sdb_status sdb__timeline_load(struct timeline *timeline);
+/* The same for a listing: reads every log whole, and links none. */
+SDB_MUST_USE sdb_status sdb__timeline_load_unlinked(struct timeline *timeline);
 void sdb__timeline_done(struct timeline *timeline);
 
 /* NULL if there is no such log. */
@@ -82,8 +92,21 @@ SDB_MUST_USE sdb_status sdb__timeline_commit_at(const struct timeline *timeline,
                                                 const struct timeline_log *log, uint64_t lsn,
                                                 uint64_t *out_commit);
 
+struct timeline_commit {
+    uint64_t number, time_ms, lsn;
+};
+
+/* Calls `fn` for each readable commit of the log, until it fails. */
+typedef sdb_status (*timeline_commit_fn)(void *context, const struct timeline_commit *commit);
+SDB_MUST_USE sdb_status sdb__timeline_each_commit(const struct timeline *timeline,
+                                                  const struct timeline_log *log,
+                                                  timeline_commit_fn fn, void *context);
+
 /* timeline_link.c: the last step of sdb__timeline_load. */
 SDB_MUST_USE sdb_status sdb__timeline_link(struct timeline *timeline);
+
+/* timeline_copies.c. `own` is a log that the backup's database has written, or NULL. */
+void sdb__timeline_find_copies(struct timeline *timeline, const struct timeline_log *own);
 
 static inline uint64_t timeline_id(const struct timeline_log *log)
 {
@@ -97,6 +120,21 @@ static inline uint64_t timeline_fork_lsn(const struct timeline_log *log)
 {
     return log->start_lsn > log->archived.first_lsn ? log->start_lsn
                                                     : wal_archived_continues_at(&log->archived);
+}
+
+/* True if the log was written in another place than `before`, whose file may still exist. */
+static inline bool timeline_changes_place(const struct timeline_log *log,
+                                          const struct timeline_log *before)
+{
+    return log->archived.place.path && before->archived.place.path &&
+           !wal_same_place(&log->archived.place, &before->archived.place) &&
+           log->archived.succession != WAL_SUCCEEDS_WRITER;
+}
+
+/* True if the log's writer is running or has crashed, as far as the archive knows. */
+static inline bool timeline_is_open(const struct timeline_log *log)
+{
+    return log->archived.begun_ms && !log->archived.has_ended && !log->is_live;
 }
 
 #endif

@@ -47,13 +47,14 @@ static sdb_status begin_log_locked(sdb_db *db)
     options.identity.cipher = sdb__io_cipher(db->file);
     options.identity.log_id = sdb__log_folder_new_id(db->options.flags, db->history);
     TRY(sdb__log_folder_begin(&options, db->real_path, db->wal_folder, &wal));
-    sdb__log_archive_remember(db);
+    const enum wal_succession succession = sdb__log_archive_remember(db);
+
     status = sdb__pager_announce_log(db->pager, options.identity.log_id, db->lsn);
     if (status != SDB_OK) {
         sdb__wal_close(wal);
         return status == SDB_IO ? sdb__db_kill(db, status) : status;
     }
-    sdb__log_archive_begin(db, wal);
+    sdb__log_archive_begin(db, wal, succession);
     db->log_id = options.identity.log_id;
     db->log_first = db->lsn;
     atomic_store(&db->checkpoint_lsn, db->lsn);

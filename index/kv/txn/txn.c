@@ -38,6 +38,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "engine/legacy/behaviors.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/catalog_change.h"
 #include "index/kv/core/edit_stamp.h"
@@ -267,6 +268,8 @@ static inline sdb_status tidy(sdb_db *db, bool has_written)
 
 sdb_status sdb__txn_lost_keyspace(const sdb_txn *txn)
 {
+    if (legacy_has(txn->db->legacy, LEGACY_DROPPED_KEYSPACE_STATUS) && !txn->owner)
+        return SDB_NOTFOUND;
     if (txn->flags & SDB_TXN_BATCH)
         return sdb__status_add(SDB_BUSY, "not committed; open the keyspace again and retry");
     atomic_fetch_add_explicit(&txn->db->conflicts, 1, memory_order_relaxed);

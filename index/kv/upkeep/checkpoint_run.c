@@ -21,6 +21,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
 #include "engine/pager/backup_mark.h"
 #include "engine/pager/change_buffer.h"
 #include "engine/pager/dirty_extents.h"
@@ -401,7 +402,7 @@ sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top)
 
     TRY(sdb__keyspace_tidy(keyspace));
     if (!db->has_workers) return SDB_OK;
-    urgency = reclaim_urgency(db);
+    urgency = legacy_has(db->legacy, LEGACY_CHANGE_STREAMS) ? RECLAIM_LATER : reclaim_urgency(db);
     if (urgency == RECLAIM_LATER && !is_cheap &&
         atomic_load(&db->merged_since) / MERGED_TIMES < due)
         return SDB_OK;

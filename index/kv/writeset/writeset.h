@@ -74,6 +74,7 @@ struct write_set {
     bool indexed;
     bool merge_subsumes; /* the merge being added replaces one that is the last on its key */
     bool has_replaced;   /* some operation in memory may be superseded */
+    bool keeps_unread;   /* operations are not indexed just to find those that repeat a key */
     struct write_chunk *first, *last;
     size_t count;   /* operations */
     size_t chunks;

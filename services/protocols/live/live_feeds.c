@@ -308,6 +308,8 @@ sdb_status sdb__live_subscribe(struct live_request *request)
     feed->reader.db = service->server->db;
     feed->reader.marks = &service->feeds.marks;
     feed->reader.keep_bytes = service->feeds.keep_bytes;
+    feed->reader.tables.waits_for_tables =
+        sdb__setting_is_legacy(service->server, LEGACY_CHANGE_STREAMS);
     feed->client = client;
     status = configure(feed, request->fields);
     if (status != SDB_OK) {

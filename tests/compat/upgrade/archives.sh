@@ -44,6 +44,16 @@ restore()
     keys=$(test ! -e r.sdb || "$sdb" kv scan r.sdb k | cut -f1 | xargs)
 }
 
+# restore_last: also follows a restore whose writer the archive does not prove to be the original.
+restore_last()
+{
+    restore "$sdb"
+    case $err in *"written by a copy"*)
+        restore "$sdb" --history "$(echo "$err" | sed -n 's/.* or --history \([0-9a-f]*\).*/\1/p')"
+        ;;
+    esac
+}
+
 # start PROGRAM: commit 2 is in the backup, and commits 3 and 4 are in the archive.
 start()
 {
@@ -60,19 +70,20 @@ is "$status:$keys" "0:a b c" "an archive of $version is restored"
 replace "$old" --archive archive
 put "$old" d --archive archive
 put "$old" e --archive archive
-restore "$sdb"
+restore_last
 is "$status:$keys" "0:a b c d e" "and across a restore by $version"
 put "$sdb" f --archive archive
-replace "$sdb" --archive archive
+restore_last
+mv r.sdb app.sdb
 put "$old" g --archive archive
-restore "$sdb"
+restore_last
 is "$status:$keys" "0:a b c d e f g" "and across one by this build, with both as writers"
 
 scene old-branch
 start "$old"
 replace "$old" --archive archive --until commit:3
 put "$old" d --archive archive
-restore "$sdb"
+restore_last
 is "$status:$keys" "0:a b d" "a point-in-time restore by $version is followed"
 restore "$sdb" --until commit:4
 like "$status:$err" "1:*two histories*--history*" "and a commit of both branches is ambiguous"
@@ -83,12 +94,23 @@ put "$old" a --archive archive
 printf 'put k b x\nput k c x\n' | "$old" app.sdb --archive archive
 replace "$old" --archive archive --until commit:3
 put "$old" d --archive archive
-restore "$sdb"
+restore_last
 if [ "$status" != 0 ]; then
     like "$err" "*cannot prove*--history*" "an origin that $version did not record is explained"
-    restore "$sdb" --history "$(echo "$err" | sed 's/.*choose --history \([0-9a-f]*\).*/\1/')"
+    restore "$sdb" --history "$(echo "$err" | sed -n 's/.*choose --history \([0-9a-f]*\).*/\1/p')"
 fi
 is "$status:$keys" "0:a b d" "a branch of $version that starts inside a log is restored"
+
+scene staging
+start "$old"
+"$old" restore base.sdb staging.sdb --archive archive >/dev/null
+"$old" kv put staging.sdb k s x --archive archive
+restore "$sdb"
+like "$status:$keys:$err" "1::*written by a copy*" "a staging copy of $version is not followed"
+restore "$sdb" --compatibility 0.4.0
+is "$status:$keys" "0:a b c" "and lenient_restore gives its original"
+run "$sdb" archive list archive
+like "$status:$out" "0:* 1-4 * 5-5 *" "both are listed"
 
 scene two-databases
 start "$old"
@@ -98,7 +120,8 @@ for key in u v w; do "$old" kv put other.sdb k "$key" x --archive archive; done
 "$old" kv put other2.sdb k z x --archive archive
 restore "$sdb"
 if [ "$status" != 0 ]; then
-    restore "$sdb" --history "$(echo "$err" | sed 's/.*otherwise --history \([0-9a-f]*\).*/\1/')"
+    restore "$sdb" --history \
+        "$(echo "$err" | sed -n 's/.*otherwise --history \([0-9a-f]*\).*/\1/p')"
 fi
 is "$status:$keys" "0:a b c" "another database that was restored to the same commit is not followed"
 
@@ -108,6 +131,16 @@ restore "$old"
 is "$status:$keys" "0:a b c" "$version restores an archive that needs nothing new"
 put "$old" d
 is "$("$old" kv count app.sdb k)" 4 "and writes to a file that remembers its archive"
+
+# The rest needs a release that does not use the remembered archive.
+case $version in
+0.[34].*) ;;
+*)
+    restore "$sdb"
+    is "$status:$keys" "0:a b c d" "which gets that write"
+    done_testing
+    ;;
+esac
 restore "$sdb"
 like "$status:$keys:$err" "1::*gap after commit 4*not archived*" "that write is missed at the end"
 put "$sdb" e

@@ -6,6 +6,8 @@
 #include <stdio.h>
 
 #include "tests/index/kv/restore_fixture.h"
+#include "wal/wal_archive.h"
+#include "wal/wal_format.h"
 
 /* The file of the database becomes a copy of another one, or the other way round. */
 static void copy_file(const char *from, const char *to)
@@ -294,6 +296,143 @@ START_TEST(given_log_of_another_history_is_refused)
 }
 END_TEST
 
+enum writer_change { OTHER_HOST, OTHER_HOST_NAME, NOT_RECORDED };
+
+static sdb_status change_writer(void *context, const char *log)
+{
+    const enum writer_change change = *(const enum writer_change *)context;
+    uint8_t bytes[WAL_SEGMENT_HEADER];
+    struct wal_header header;
+    struct wal_writer writer;
+    struct io_queue *queue;
+    struct io_file *file;
+    char path[64];
+
+    (void)snprintf(path, sizeof path, "arch/%s/begin", log);
+    OK(sdb__io_queue_new(io, 1, &queue));
+    OK(sdb__io_open(io, path, IO_OPEN_WRITE, &file));
+    OK(sdb__io_read(queue, file, bytes, sizeof bytes, 0));
+    OK(sdb__wal_format_get_header(bytes, &header));
+    sdb__wal_format_get_writer(bytes, &writer);
+    (void)snprintf(writer.host, sizeof writer.host, "another host");
+    writer.reference += change == OTHER_HOST;
+    sdb__wal_format_put_header(bytes, &header);
+    if (change != NOT_RECORDED) sdb__wal_format_put_writer(bytes, &writer);
+    OK(sdb__io_write(queue, file, bytes, sizeof bytes, 0));
+    sdb__io_close(file);
+    sdb__io_queue_free(queue);
+    return SDB_OK;
+}
+
+static void change_writers(enum writer_change change)
+{
+    OK(sdb__io_folder_list(io, "arch", change_writer, &change));
+}
+
+/* Returns the last log of the original, which is closed. */
+static uint64_t write_original(void)
+{
+    archive_begin(18);
+    commit_many(5);
+    OK(sdb_backup(db, "b.sdb", NULL, NULL));
+    commit_many(5);
+    const uint64_t log_id = db->log_id;
+
+    OK(sdb_close(db));
+    return log_id;
+}
+
+/* Returns the log of five more commits to the file. */
+static uint64_t write_to(const char *path)
+{
+    OK(sdb__db_open(io, path, &options, &db));
+    keyspace = kv_keyspace(db, "a");
+    commit_many(5);
+    const uint64_t log_id = db->log_id;
+
+    OK(sdb_close(db));
+    return log_id;
+}
+
+static void restore_to(const char *path)
+{
+    const sdb_restore_options o = to_commit(0);
+
+    OK(sdb__restore(io, "b.sdb", path, &o, NULL));
+}
+
+static void expect_choice(uint64_t original, uint64_t copy)
+{
+    const sdb_restore_options o = to_commit(0);
+    char option[32];
+
+    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_INVALID, "written by a copy");
+    for (unsigned i = 0; i < 2; i++) {
+        (void)snprintf(option, sizeof option, "--history %016llx",
+                       (unsigned long long)(i ? copy : original));
+        ck_assert_ptr_nonnull(strstr(sdb_errmsg(), option));
+    }
+    expect_nothing();
+    expect_history("b.sdb", copy, 0);
+    last -= 5;
+    expect_history("b.sdb", original, 0);
+}
+
+/* Another host cannot see whether the original exists, whichever path it uses. */
+START_TEST(a_file_on_another_host_is_followed_only_on_request)
+{
+    const char *path = _i % 2 ? KV_PATH : "other.sdb";
+    const bool has_same_volume = _i / 2;
+    const uint64_t original = write_original();
+
+    change_writers(has_same_volume ? OTHER_HOST_NAME : OTHER_HOST);
+    OK(sdb__io_remove(io, KV_PATH));
+    if (!has_same_volume) OK(sdb__io_remove(io, KV_PATH "-archref"));
+    restore_to(path);
+    const uint64_t restored = write_to(path);
+
+    if (has_same_volume) expect_restored_from("b.sdb", 0);
+    else expect_choice(original, restored);
+    sdb__io_free(io);
+}
+END_TEST
+
+/* Release 0.5.0 recorded no writer, which leaves the file at the original's path as evidence. */
+START_TEST(a_copy_whose_writer_is_not_recorded_is_not_followed)
+{
+    const uint64_t original = write_original();
+
+    if (_i) copy_file(KV_PATH, "other.sdb");
+    else restore_to("other.sdb");
+    const uint64_t copy = write_to("other.sdb");
+
+    change_writers(NOT_RECORDED);
+    expect_choice(original, copy);
+    last += 5;
+    OK(sdb__io_rename(io, "other.sdb", KV_PATH));
+    expect_restored_from("b.sdb", 0);
+    OK(sdb__io_remove(io, KV_PATH));
+    if (_i) expect_restored_from("b.sdb", 0);
+    else expect_choice(original, copy);
+    sdb__io_free(io);
+}
+END_TEST
+
+START_TEST(a_lost_database_whose_writer_is_not_recorded_is_replaced)
+{
+    const char *path = _i ? KV_PATH : "other.sdb";
+
+    (void)write_original();
+    change_writers(NOT_RECORDED);
+    OK(sdb__io_remove(io, KV_PATH));
+    restore_to(path);
+    (void)write_to(path);
+    OK(sdb__io_remove(io, path));
+    expect_restored_from("b.sdb", 0);
+    sdb__io_free(io);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("histories");
@@ -306,6 +445,9 @@ int main(void)
     tcase_add_test(tcase, backup_of_a_snapshot_is_not_rolled_forward_by_guess);
     tcase_add_test(tcase, a_history_that_parted_before_the_snapshot_is_not_followed);
     tcase_add_test(tcase, given_log_of_another_history_is_refused);
+    tcase_add_loop_test(tcase, a_file_on_another_host_is_followed_only_on_request, 0, 4);
+    tcase_add_loop_test(tcase, a_copy_whose_writer_is_not_recorded_is_not_followed, 0, 2);
+    tcase_add_loop_test(tcase, a_lost_database_whose_writer_is_not_recorded_is_replaced, 0, 2);
     suite_add_tcase(suite, tcase);
     return kv_main(suite);
 }

@@ -99,15 +99,6 @@ static int show_config(const sdb_server_config *config)
     return STATUS_DONE;
 }
 
-static bool uses_tls(const sdb_server_config *config)
-{
-    const char *name, *value;
-
-    for (unsigned i = 0; (name = sdb_server_config_at(config, i, &value, NULL)); i++)
-        if (strcmp(name, "tls.certificate") == 0) return *value;
-    return false;
-}
-
 /* ---- running ------------------------------------------------------------------------------ */
 
 struct serve_command {
@@ -201,6 +192,7 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     done = args_opening(tool, &opening);
     /* The server syncs before it replies, so no commit of its own needs to wait for the disk. */
     tool->options.durability = SDB_DURABILITY_NONE;
+    tool->options.compatibility = config_text(config, "compatibility");
     if (args_given(args, "become-owner")) tool->options.flags |= SDB_OPEN_BECOME_OWNER;
     if (!done) done = archive_prepare_open(tool, args->operand[0].text, config);
     if (!done) done = tool_open(tool, args->operand[0].text, TOOL_MAKE, &db);
@@ -209,7 +201,7 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     status = sdb_server_open(db, &options, &server);
     if (status == SDB_OK) done = supervision_start(tool, server, reload_server, &command);
     if (status == SDB_OK && !done) {
-        announce(server, uses_tls(config), args_given(args, "chat"),
+        announce(server, *config_text(config, "tls.certificate"), args_given(args, "chat"),
                  args_has(args, OPTION_JSON));
         status = sdb_server_run(server);
         supervision_end();

@@ -226,6 +226,34 @@ START_TEST(a_commit_that_loses_its_keyspace_can_be_retried)
 }
 END_TEST
 
+START_TEST(dropped_keyspace_status_reports_a_lost_keyspace_as_not_found)
+{
+    static const unsigned flags[] = {SDB_TXN_WRITE, SDB_TXN_BATCH};
+    char compatibility[] = "dropped_keyspace_status";
+    struct handles h;
+    sdb_db *db;
+
+    handles_open(&h, 0);
+    h.options.compatibility = "0.2";
+    SAYS(sdb_open(kv_in(&h.folder, "a"), &h.options, &db), SDB_INVALID, "compatibility must be");
+    h.options.compatibility = compatibility;
+    OK(sdb_open(kv_in(&h.folder, _i ? "a" : "b"), &h.options, &db));
+    compatibility[0] = '\0';
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
+        sdb_keyspace *a = kv_keyspace(db, "a"), *kept = kv_keyspace(db, "kept");
+        sdb_txn *txn = kv_begin(db, flags[i]);
+
+        OK(sdb_put(txn, kept, TEXT("k"), TEXT("lost")));
+        OK(sdb_put(txn, a, TEXT("k"), TEXT("lost")));
+        OK(sdb_keyspace_drop(_i ? kv_keyspace(h.other, "a") : a));
+        SAYS(sdb_txn_commit(txn), SDB_NOTFOUND, "dropped");
+        kv_expect(kept, "k", NULL);
+    }
+    OK(sdb_close(db));
+    handles_close(&h);
+}
+END_TEST
+
 struct racing_writer {
     struct handles handles;
     bool swaps_first;
@@ -383,6 +411,36 @@ START_TEST(a_change_stream_shows_drops_then_creates_then_data)
 }
 END_TEST
 
+START_TEST(change_streams_keeps_writes_that_replace_each_other)
+{
+    enum { WRITES = 20000 };
+    const bool is_guest = _i % 2, is_legacy = _i / 2;
+    sdb_committed commit;
+    sdb_changes *changes;
+    struct handles h;
+    sdb_db *dbs[2];
+
+    handles_open(&h, 0);
+    h.options.compatibility = is_legacy ? "change_streams" : NULL;
+    h.options.txn_memory_bytes = 0;
+    for (int i = 0; i < 2; i++) OK(sdb_open(kv_in(&h.folder, "b"), &h.options, &dbs[i]));
+    sdb_keyspace *a = kv_keyspace(dbs[is_guest], "a");
+
+    OK(sdb_changes_open(dbs[0], 0, (uint64_t)64 * MIB, &changes));
+    sdb_txn *txn = kv_begin(dbs[is_guest], SDB_TXN_WRITE);
+
+    for (int i = 0; i < WRITES; i++)
+        OK(sdb_put(txn, a, TEXT("k"), TEXT("a value long enough to cause a compaction of them")));
+    OK(sdb_txn_commit(txn));
+    OK(sdb_sync(dbs[0]));
+    OK(sdb_changes_next(changes, 0, &commit));
+    ck_assert_uint_eq(commit.count, is_legacy ? WRITES : 1);
+    sdb_changes_close(changes);
+    for (int i = 2; i--;) OK(sdb_close(dbs[i]));
+    handles_close(&h);
+}
+END_TEST
+
 START_TEST(a_locking_read_conflicts_only_on_its_key)
 {
     struct handles h;
@@ -413,11 +471,13 @@ void add_keyspace_cases(TCase *cases)
     tcase_add_loop_test(cases, a_savepoint_undoes_creates_and_drops, 0, 2);
     tcase_add_loop_test(cases, concurrent_changes_conflict, 0, 2);
     tcase_add_loop_test(cases, a_commit_that_loses_its_keyspace_can_be_retried, 0, 2);
+    tcase_add_loop_test(cases, dropped_keyspace_status_reports_a_lost_keyspace_as_not_found, 0, 2);
     tcase_add_loop_test(cases, a_writer_beside_a_swap_runs_again, 0, 4);
     tcase_add_test(cases, a_commit_without_its_directory_fails);
     tcase_add_loop_test(cases, what_is_unsupported_is_refused_by_name, 0, 2);
     tcase_add_loop_test(cases, a_fault_leaves_all_changes_or_none, 0, 2);
     tcase_add_test(cases, aborted_creates_keep_no_memory);
     tcase_add_loop_test(cases, a_change_stream_shows_drops_then_creates_then_data, 0, 2);
+    tcase_add_loop_test(cases, change_streams_keeps_writes_that_replace_each_other, 0, 4);
     tcase_add_loop_test(cases, a_locking_read_conflicts_only_on_its_key, 0, MODES);
 }

@@ -24,8 +24,8 @@ run "$sdb" serve t.sdb --follow
 like "$status $err" "2 *require --archive s3://*" "--follow needs an archive"
 run "$sdb" restore s3://bucket/db t.sdb --force
 like "$status $err" "2 *creates a new file*" "a restore from S3 replaces no file"
-run "$sdb" archive list folder
-like "$status $err" "2 *must be s3://*" "only an S3 archive is listed"
+run "$sdb" archive list s3://bucket/db --commits
+like "$status $err" "2 *only for an archive folder*" "an S3 archive does not list its commits"
 
 run minio start
 if [ "$status" -eq 77 ]; then

@@ -22,7 +22,7 @@ int archive_configure(const struct tool *tool, const struct args *args, sdb_serv
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
 }
 
-static const char *text_of(const sdb_server_config *config, const char *wanted)
+const char *config_text(const sdb_server_config *config, const char *wanted)
 {
     const char *name, *value;
 
@@ -36,13 +36,13 @@ static bool is_cluster_member(const char *path, const sdb_server_config *config)
     char log[PATH_MAX];
 
     (void)snprintf(log, sizeof log, "%s-raft", path);
-    return *text_of(config, "cluster.listen") || *text_of(config, "cluster.join") ||
+    return *config_text(config, "cluster.listen") || *config_text(config, "cluster.join") ||
            sdb_server_config_number(config, "cluster.bootstrap") || access(log, F_OK) == 0;
 }
 
 int archive_prepare_open(struct tool *tool, const char *path, const sdb_server_config *config)
 {
-    const char *url = text_of(config, "archive.url"), *folder = tool->options.archive_folder;
+    const char *url = config_text(config, "archive.url"), *folder = tool->options.archive_folder;
     sdb_archive_options *archive = &tool->archive;
 
     *archive = SDB_ARCHIVE_OPTIONS_INIT;

@@ -54,14 +54,13 @@ static int print_generation(void *context, const sdb_archive_generation *generat
     return tool_interrupted();
 }
 
-int cmd_archive_list(struct tool *tool, const struct args *args)
+static int list_generations(struct tool *tool, const struct args *args)
 {
     const char *url = args->operand[0].text;
     struct listing listing = {.as_json = args_has(args, OPTION_JSON)};
     sdb_s3_options s3 = SDB_S3_OPTIONS_INIT;
     sdb_status status;
 
-    if (!sdb_s3_is_url(url)) return tool_misuse(tool, "URL must be s3://BUCKET/PREFIX");
     s3.is_cancelled = tool_poll_interrupt;
     status = sdb_archive_list(url, &s3, print_generation, &listing);
     if (status != SDB_OK) return tool_fail_status(tool, status);
@@ -95,13 +94,6 @@ static sdb_status restore_from_archive(const char *url, const char *path,
     return sdb_archive_restore(url, NULL, path, options, result);
 }
 
-static const struct command archive_subcommands[] = {
-    {"archive list", "URL",
-     "List what an archive in an object store can restore",
-     ARCHIVE_LIST_DETAILS, ACCEPT(JSON), 1, 1, cmd_archive_list},
-    {0},
-};
-
 static const struct tool_option archive_tool_options[] = {
     {"follow", NULL, "be a read replica of the S3 archive",
      .commands = "serve"},
@@ -112,8 +104,7 @@ static const struct tool_option archive_tool_options[] = {
 
 const struct tool_feature tool_feature_archive = {
     .options = archive_tool_options,
-    .commands = archive_subcommands,
-    .group = HELP_RECOVERY,
     .open_archived = open_with_archive,
     .restore_archived = restore_from_archive,
+    .list_archived = list_generations,
 };
