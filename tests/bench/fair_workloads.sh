@@ -104,7 +104,7 @@ is "$(distinct_checksums --benchmarks=readmissing --repeat=2 --compatibility=0.4
     "with status_and_bench, the seed is fixed"
 bench --compatibility status_and_bench --histogram --writes=50 --seek_nexts=2 \
     --benchmarks=fillseq,seekrandom,updaterandom,deleteseq
-like "$out" '*NoCompression?---*500 operations; (500 of 500 found)*updaterandom*500 operations;?M*' \
+like "$out" '*NoCompression?---*500 operations; (500 of 500 found)*update*500 operations;?M*' \
     "a partial fill is completed, and the lines are those of 0.4.0"
 is "$(printf '%s\n' "$out" | sed -n 's/^Microseconds per//p' | xargs)" \
     "write: read: read: write:" "and so are the histograms"

@@ -22,7 +22,7 @@ struct lister {
     struct archive_branch branch;
 };
 
-static bool is_listed(const struct lister *l, const struct timeline_log *log)
+static bool lists_log(const struct lister *l, const struct timeline_log *log)
 {
     return (log->first_commit || log->is_incomplete) &&
            (!l->listing->database || sdb__timeline_same_database(log, l->timeline.logs));
@@ -43,7 +43,7 @@ static void find_branches(struct lister *l)
     for (log = root + 1; log < end; log++) {
         struct timeline_log *parent = sdb__timeline_find(&l->timeline, log->archived.previous);
 
-        if (!is_listed(l, log) || !parent || !is_listed(l, parent)) continue;
+        if (!lists_log(l, log) || !parent || !lists_log(l, parent)) continue;
         log->parent = parent;
         if (parent < log && extends_branch(log, parent)) parent->next = log;
     }
@@ -98,7 +98,7 @@ static sdb_status report_commits(struct lister *l, const struct timeline_log *fi
     return SDB_OK;
 }
 
-static sdb_status list_branches(struct lister *l)
+static sdb_status list_folder(struct lister *l)
 {
     const struct archive_listing *listing = l->listing;
     bool has_any = false, is_damaged = false;
@@ -108,7 +108,7 @@ static sdb_status list_branches(struct lister *l)
     for (size_t i = 1; i < l->timeline.count; i++) {
         const struct timeline_log *log = &l->timeline.logs[i];
 
-        if (!is_listed(l, log) || (log->parent && log->parent->next == log)) continue;
+        if (!lists_log(l, log) || (log->parent && log->parent->next == log)) continue;
         TRY(listing->branch ? report_branch(l, log) : report_commits(l, log));
         has_any = true;
         is_damaged |= l->branch.state == BRANCH_DAMAGED;
@@ -153,7 +153,7 @@ sdb_status sdb__archive_folder_list(const struct archive_listing *listing)
     l.timeline.archive_folder = folder;
     l.timeline.backup = &l.wanted;
     if (status == SDB_OK && listing->database) status = identify_database(&l);
-    if (status == SDB_OK) status = list_branches(&l);
+    if (status == SDB_OK) status = list_folder(&l);
     sdb__timeline_done(&l.timeline);
     sdb__io_close(l.database);
     sdb__mem_free(allocator, folder);

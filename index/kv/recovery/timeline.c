@@ -82,7 +82,7 @@ static int report_scan(void *context, uint64_t done, uint64_t total)
 }
 
 /* Reads the log from its start_lsn on, and sets the fields that describe its commits. */
-static sdb_status run_scan(struct log_scan scan)
+static sdb_status read_log(struct log_scan scan)
 {
     const struct timeline *timeline = scan.timeline;
     struct timeline_log *log = scan.log;
@@ -107,7 +107,7 @@ static sdb_status run_scan(struct log_scan scan)
 static sdb_status scan_log(const struct timeline *timeline, struct timeline_log *log,
                            uint64_t skips_until)
 {
-    return run_scan((struct log_scan){timeline, log, skips_until, NULL, NULL});
+    return read_log((struct log_scan){timeline, log, skips_until, NULL, NULL});
 }
 
 sdb_status sdb__timeline_each_commit(const struct timeline *timeline,
@@ -116,7 +116,7 @@ sdb_status sdb__timeline_each_commit(const struct timeline *timeline,
 {
     struct timeline_log probe = *log;
 
-    return run_scan((struct log_scan){timeline, &probe, 0, fn, context});
+    return read_log((struct log_scan){timeline, &probe, 0, fn, context});
 }
 
 sdb_status sdb__timeline_commit_at(const struct timeline *timeline, const struct timeline_log *log,

@@ -18,7 +18,13 @@
 #include "engine/base/mutant.h"
 #include "index/kv/recovery/timeline.h"
 
-/* The writer of the backup's last commit, or else the first writer of the archive. */
+static bool follows_without_restore(const struct timeline_log *log, const struct timeline_log *root)
+{
+    while (log && log != root && !log->is_restore) log = log->parent;
+    return log == root;
+}
+
+/* The writer of the backup's last commit, or else the first one that is recorded after it. */
 static struct wal_place place_of_backup(const struct timeline *timeline,
                                         const struct timeline_log *own)
 {
@@ -29,9 +35,9 @@ static struct wal_place place_of_backup(const struct timeline *timeline,
     if (own) return own->archived.place;
     if (holder && holder->archived.place.path) return holder->archived.place;
     for (const struct timeline_log *log = root + 1; log < end; log++)
-        if (log->parent == root && log->archived.place.path &&
-            ((!holder && log->archived.succession == WAL_STARTS_ARCHIVE) ||
-             (!*path && !log->is_restore)))
+        if (log->archived.place.path &&
+            ((!holder && log->parent == root && log->archived.succession == WAL_STARTS_ARCHIVE) ||
+             (!*path && follows_without_restore(log, root))))
             return log->archived.place;
     return sdb__wal_place("", path, 0);
 }

@@ -112,6 +112,15 @@ is "$status:$keys" "0:a b c" "and lenient_restore gives its original"
 run "$sdb" archive list archive
 like "$status:$out" "0:* 1-4 * 5-5 *" "both are listed"
 
+scene upgraded
+start "$old"
+put "$sdb" d --archive archive
+replace "$sdb" --archive archive --until commit:3
+put "$sdb" e --archive archive
+rm app.sdb
+restore "$sdb"
+is "$status:$keys" "0:a b e" "after an upgrade, a restore into the logs of $version is followed"
+
 scene two-databases
 start "$old"
 for key in u v w; do "$old" kv put other.sdb k "$key" x --archive archive; done

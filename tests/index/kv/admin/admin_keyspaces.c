@@ -433,7 +433,8 @@ START_TEST(change_streams_keeps_writes_that_replace_each_other)
         OK(sdb_put(txn, a, TEXT("k"), TEXT("a value long enough to cause a compaction of them")));
     OK(sdb_txn_commit(txn));
     OK(sdb_sync(dbs[0]));
-    OK(sdb_changes_next(changes, 0, &commit));
+    do OK(sdb_changes_next(changes, 0, &commit));
+    while (commit.count == 0); /* a guest's first commit is internal */
     ck_assert_uint_eq(commit.count, is_legacy ? WRITES : 1);
     sdb_changes_close(changes);
     for (int i = 2; i--;) OK(sdb_close(dbs[i]));
