@@ -85,8 +85,8 @@ typedef struct sdb_sql_options {
     int asks_about_main; /* nonzero: `reads_only` is asked about the main database too */
     /*
      * The behaviors of earlier releases to keep: "0.3", "0.4.0", or a list of their names
-     * (docs/upgrading.md). Default: "0.4", which keeps none. An unknown name is SDB_INVALID. The
-     * text need not outlive the call.
+     * (docs/upgrading.md). Default: that of sdb_options; "0.4" keeps none. An unknown name is
+     * SDB_INVALID. The text need not outlive the call.
      */
     const char *compatibility;
 } sdb_sql_options;
