@@ -184,6 +184,8 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
                options->size < sizeof sql->options ? options->size : sizeof sql->options);
     /* A program that opens attached databases itself has not agreed to other file access. */
     if (sql->options.attach) sql->pragmas.disabled = 1u << SDB_FEATURE_FILES;
+    if (MUTANT(sqlite_order_by_default)) sql->pragmas.disabled |= 1u << SDB_FEATURE_STANDARD_ORDER;
+    if (MUTANT(recursive_triggers_by_default)) sql->pragmas.recursive_triggers = true;
     if (!sql->options.memory_bytes)
         sql->options.memory_bytes = sdb__memory_default(STATEMENT_MEMORY, 4);
     if (!sql->options.file_bytes) sql->options.file_bytes = UINT64_C(64) << 30;

@@ -2,6 +2,7 @@
 /* connection.c: keeps the schema of a connection current, and reads its switches. */
 #include "sql-lite-frontend/schema/connection.h"
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_base.h"
@@ -68,7 +69,7 @@ sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
             if (!table->spec) table->sql = sql; /* those parsed later take it from the schema */
         sdb__locking_keep_unread(sql, unread);
         if (sql->is_standard != schema->is_standard[DATABASE_MAIN] &&
-            !sql->pragmas.has_set_references)
+            !sql->pragmas.has_set_references && !MUTANT(standard_dialect_without_foreign_keys))
             sql->pragmas.references = !sql->is_standard;
         sql->is_standard = schema->is_standard[DATABASE_MAIN];
     }
