@@ -131,7 +131,8 @@ def replay_releases(target: Target, releases: list[Release]) -> list[Difference]
                                           releases[number + 1].scripts)
             for each in differences:
                 each.setting = setting
-                found.setdefault((each.release, setting, each.case, each.number), each)
+                if not (setting and each.is_inherited):  # the option keeps the release's own errors
+                    found.setdefault((each.release, setting, each.case, each.number), each)
             print(f"{version}: replayed {recording.count_steps(recorded)} steps in "
                   f"{len(comparison.cases_of(recorded))} cases, with "
                   + (f"compatibility={setting}" if setting else "the defaults"))

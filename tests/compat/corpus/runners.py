@@ -87,11 +87,11 @@ def read_driver_answer(output: str) -> Answer:
     """The aspects are those of tests/sql/writes/README.md. The schema and the rows come last."""
     lines = [line.replace("\t", " ", 1) for line in output.split("\n")]
     state = sorted(line for line in lines if line.startswith(("rows ", "sqlite_seq", "schema ")))
-    error = " ".join(line for line in lines if line.startswith(("code ", "message ")))
-    keeps_message = "constraint" in error
+    message = "".join(line for line in lines if line.startswith("message "))
     others = [line for line in lines
-              if line not in state and (keeps_message or not line.startswith("message "))]
-    return Answer(shortened("; ".join(others + state)), error)
+              if line not in state and (line != message or "constraint" in message)]
+    value = shortened("; ".join(others + state))
+    return Answer(value, message and f"{message}: {value}")
 
 
 def run_process(command: Sequence[str], text: str,

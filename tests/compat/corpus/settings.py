@@ -20,7 +20,7 @@ full_column_names: ON ; SELECT t.n FROM t WHERE id = 1
 ignore_check_constraints: ON ; UPDATE t SET n = 100 WHERE id = 1
 legacy_alter_table: ON ; CREATE VIEW v AS SELECT n FROM t ; ALTER TABLE t RENAME TO u ;
     SELECT sql FROM sqlite_master WHERE name = 'v'
-max_page_count: 40 ; INSERT INTO t(s) SELECT printf('%900d', 1) FROM t, t, t, t, t, t, t
+max_page_count: 40 ; UPDATE t SET s = printf('%900000d', 1) WHERE id = 1
 query_only: ON ; DELETE FROM t
 recursive_triggers: ON ; CREATE TRIGGER more AFTER INSERT ON t WHEN new.id < 7
     BEGIN INSERT INTO t(id) VALUES (new.id + 1); END ; INSERT INTO t(id) VALUES (4) ;
