@@ -262,7 +262,7 @@ sdb_status sdb__parquet_decompress(enum parquet_codec codec, const uint8_t *from
     t.to = to;
     /* Writers disagree on whether nothing is compressed to nothing. */
     if (!to_size || (codecs[codec].decompress(&t) && t.to_size == to_size)) return SDB_OK;
-    return FAIL(SDB_INVALID, "the %s data is damaged, or is not the stated %zu bytes long",
+    return FAIL(SDB_CORRUPT, "the %s data is damaged, or is not the stated %zu bytes long",
                 names[codec], to_size);
 }
 

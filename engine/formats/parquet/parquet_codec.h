@@ -9,7 +9,7 @@
 /* SDB_INVALID, with the reason, if this process cannot read or write a codec. */
 SDB_MUST_USE sdb_status sdb__parquet_codec_check(int64_t codec, int is_writing);
 
-/* The codec has passed the check. SDB_INVALID unless the result has exactly `to_size` bytes. */
+/* The codec has passed the check. SDB_CORRUPT unless the result has exactly `to_size` bytes. */
 SDB_MUST_USE sdb_status sdb__parquet_decompress(enum parquet_codec codec, const uint8_t *from,
                                                 size_t size, uint8_t *to, size_t to_size);
 /* Appends to `to`. Level 0 is the codec's default. `size` is less than 2^31. */

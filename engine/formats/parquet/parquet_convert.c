@@ -297,7 +297,7 @@ sdb_status sdb__parquet_convert(const struct parquet_type *type, struct arena *t
     case KIND_TEXT:
     case KIND_JSON:
         if (!sdb__parquet_is_utf8(v->data, v->size))
-            return FAIL(SDB_INVALID, "a string is not valid UTF-8");
+            return FAIL(SDB_CORRUPT, "a string is not valid UTF-8");
         *v = value_text(v->data, v->size);
         return SDB_OK;
     default:

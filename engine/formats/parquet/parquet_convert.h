@@ -10,7 +10,7 @@
 
 #include "engine/formats/parquet/parquet_file.h"
 
-/* New text goes to `texts`. SDB_INVALID: the value is not one of its type. */
+/* New text goes to `texts`. SDB_CORRUPT: the value is not one of its type. */
 SDB_MUST_USE sdb_status sdb__parquet_convert(const struct parquet_type *type, struct arena *texts,
                                              struct value *v);
 

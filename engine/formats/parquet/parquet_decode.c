@@ -174,7 +174,7 @@ static const char *const encoding_names[] = {
 static sdb_status expect(const struct value_decoder *d, bool is_valid)
 {
     if (is_valid) return SDB_OK;
-    return FAIL(SDB_INVALID, "the %s values are malformed or end early",
+    return FAIL(SDB_CORRUPT, "the %s values are malformed or end early",
                 encoding_names[d->encoding]);
 }
 
@@ -199,7 +199,7 @@ sdb_status sdb__parquet_decoder_start(struct value_decoder *d, const struct parq
         return FAIL(SDB_INVALID, "encoding %lld is not supported", (long long)encoding);
     if (encoding == ENCODING_PLAIN_DICTIONARY) encoding = ENCODING_RLE_DICTIONARY;
     if (!encoding_applies((enum parquet_encoding)encoding, type))
-        return FAIL(SDB_INVALID, "the %s encoding does not apply to the column's type",
+        return FAIL(SDB_CORRUPT, "the %s encoding does not apply to the column's type",
                     encoding_names[encoding]);
     *d = (struct value_decoder){.type = type, .at = from, .end = from + size,
                                 .encoding = (uint8_t)encoding, .previous = d->previous};
@@ -233,7 +233,7 @@ sdb_status sdb__parquet_decode_codes(struct value_decoder *d, unsigned count, ui
     TRY(expect(d, sdb__parquet_rle_get(&d->rle, count, out)));
     for (unsigned i = 0; i < count; i++) max = out[i] > max ? out[i] : max;
     if (!count || max < limit + MUTANT(parquet_code_past_dictionary)) return SDB_OK;
-    return FAIL(SDB_INVALID, "index %u is outside the dictionary of %u values", max, limit);
+    return FAIL(SDB_CORRUPT, "index %u is outside the dictionary of %u values", max, limit);
 }
 
 static bool decode_booleans(struct value_decoder *d, unsigned count, int64_t *out)

@@ -63,7 +63,7 @@ static inline bool decoder_has_codes(const struct value_decoder *d)
     return d->encoding == ENCODING_RLE_DICTIONARY;
 }
 
-/* SDB_INVALID: the encoding is unknown, or does not apply to the type. */
+/* SDB_INVALID: the encoding is unknown. SDB_CORRUPT: it does not apply to the type. */
 SDB_MUST_USE sdb_status sdb__parquet_decoder_start(struct value_decoder *d,
                                                    const struct parquet_type *type,
                                                    int64_t encoding, const uint8_t *from,

@@ -75,7 +75,7 @@ static sdb_status check_count(const struct parquet_node *leaf, const struct parq
     if (chunk->state != CHUNK_READABLE || chunk->value_count == rows ||
         (leaf->repetition && chunk->value_count > rows))
         return SDB_OK;
-    return sdb__parquet_blame(leaf, FAIL(SDB_INVALID, "a row group of %llu rows has %llu values",
+    return sdb__parquet_blame(leaf, FAIL(SDB_CORRUPT, "a row group of %llu rows has %llu values",
                                          (unsigned long long)rows,
                                          (unsigned long long)chunk->value_count));
 }
@@ -89,9 +89,9 @@ static sdb_status read_group(struct parquet_file *file, struct thrift_list *grou
 
     if (!sdb__thrift_read(&groups->at, groups->end, fields, GROUP_FIELDS) ||
         !sdb__thrift_open_list(&fields[GROUP_CHUNKS], &chunks))
-        return FAIL(SDB_INVALID, "row group %zu has no list of columns", number);
+        return FAIL(SDB_CORRUPT, "row group %zu has no list of columns", number);
     if (chunks.count != file->leaf_count)
-        return FAIL(SDB_INVALID, "row group %zu has %zu columns, but the schema has %u", number,
+        return FAIL(SDB_CORRUPT, "row group %zu has %zu columns, but the schema has %u", number,
                     chunks.count, file->leaf_count);
     rows = thrift_int(&fields[GROUP_ROWS], -1);
     if (rows < 0 || rows > GROUP_ROWS_MAX || file->rows > INT64_MAX / 2)
@@ -204,7 +204,7 @@ static sdb_status parse_footer(struct parquet_env *env, const uint8_t *footer, s
     if (!sdb__thrift_read(&footer, footer + size, fields, FOOTER_FIELDS) ||
         !sdb__thrift_open_list(&fields[FOOTER_SCHEMA], &elements) ||
         !sdb__thrift_open_list(&fields[FOOTER_GROUPS], &groups))
-        return FAIL(SDB_INVALID, "the footer is damaged");
+        return FAIL(SDB_CORRUPT, "the footer is damaged");
     TRY(sdb__parquet_schema_read(env, elements, file));
     read_column_orders(file, &fields[FOOTER_COLUMN_ORDERS]);
     if (is_written_by_sdb(&fields[FOOTER_CREATED_BY]))
@@ -226,7 +226,7 @@ static sdb_status explain_missing_magic(struct parquet_source *source)
 
     if (source->size >= sizeof head) TRY(source->read(source, 0, head, sizeof head));
     if (memcmp(head, PARQUET_MAGIC, sizeof head) == 0)
-        return FAIL(SDB_INVALID, "the Parquet footer is missing: the file is truncated, or is "
+        return FAIL(SDB_CORRUPT, "the Parquet footer is missing: the file is truncated, or is "
                     "still being written");
     return FAIL(SDB_INVALID, source->size ? "not a Parquet file: it does not end with PAR1"
                                           : "not a Parquet file: it is empty");
@@ -243,7 +243,7 @@ static sdb_status find_footer(struct parquet_source *source, size_t *out_size)
     if (memcmp(magic, PARQUET_MAGIC, PARQUET_MAGIC_SIZE) != 0) return explain_missing_magic(source);
     *out_size = get_u32(trailer);
     if (*out_size <= source->size - sizeof trailer - PARQUET_MAGIC_SIZE) return SDB_OK;
-    return FAIL(SDB_INVALID, "the footer claims %zu bytes, but the file has %llu", *out_size,
+    return FAIL(SDB_CORRUPT, "the footer claims %zu bytes, but the file has %llu", *out_size,
                 (unsigned long long)source->size);
 }
 

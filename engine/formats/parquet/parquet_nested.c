@@ -75,10 +75,10 @@ static sdb_status expect(struct nested_reader *r, uint32_t leaf, unsigned repeti
 {
     const sdb_status status = peek(r, leaf, out);
 
-    if (status == SDB_END) return FAIL(SDB_INVALID, "the column has too few values");
+    if (status == SDB_END) return FAIL(SDB_CORRUPT, "the column has too few values");
     TRY(status);
     if ((*out)->repetitions[(*out)->entry] == repetition) return SDB_OK;
-    return FAIL(SDB_INVALID, "a repetition level is %u where the other levels require %u",
+    return FAIL(SDB_CORRUPT, "a repetition level is %u where the other levels require %u",
                 (*out)->repetitions[(*out)->entry], repetition);
 }
 
@@ -236,7 +236,7 @@ static sdb_status take_variant_fields(struct nested_reader *r, const struct parq
                                       const struct parquet_node **out_typed)
 {
     if (node->shape != SHAPE_STRUCT && node->shape != SHAPE_VARIANT)
-        return FAIL(SDB_INVALID, "a shredded variant's field is not a group");
+        return FAIL(SDB_CORRUPT, "a shredded variant's field is not a group");
     for (const struct parquet_node *field = node->children; field; field = field->next) {
         const bool is_binary = field->shape == SHAPE_LEAF && parquet_is_bytes(&field->type);
         struct value metadata = {0};
@@ -251,7 +251,7 @@ static sdb_status take_variant_fields(struct nested_reader *r, const struct parq
             TRY(sdb__buffer_append(r->json.out.allocator, &r->metadata, metadata.data,
                                    metadata.size));
         } else {
-            return FAIL(SDB_INVALID, "a variant has the unexpected field \"%.60s\"", field->name);
+            return FAIL(SDB_CORRUPT, "a variant has the unexpected field \"%.60s\"", field->name);
         }
     }
     return SDB_OK;
@@ -264,7 +264,7 @@ static sdb_status join_objects(struct buffer *text, size_t start, size_t middle)
     size_t cut = 2;
 
     if (data[start] != '{' || data[middle] != '{')
-        return FAIL(SDB_INVALID, "a variant has both a shredded and an unshredded value");
+        return FAIL(SDB_CORRUPT, "a variant has both a shredded and an unshredded value");
     if (middle - start > 2 && text->size - middle > 2) {
         data[middle] = ',';
         cut = 1;

@@ -83,18 +83,18 @@ static bool is_size(int64_t n) { return n >= 0 && n <= INT32_MAX; }
 static sdb_status check_header(const struct page_reader *r, const struct page_header *h)
 {
     if (h->type < 0 || h->type > PAGE_TYPE_DATA_V2)
-        return FAIL(SDB_INVALID, "unknown page type %lld", (long long)h->type);
+        return FAIL(SDB_CORRUPT, "unknown page type %lld", (long long)h->type);
     if (!is_size(h->size) || !is_size(h->uncompressed_size) || !is_size(h->count) ||
         !is_size(h->repetition_size) || !is_size(h->definition_size))
-        return FAIL(SDB_INVALID, "the page header has a missing or negative size");
+        return FAIL(SDB_CORRUPT, "the page header has a missing or negative size");
     if ((uint64_t)h->size > r->data_end - h->body_offset)
-        return FAIL(SDB_INVALID, "the page claims %lld bytes, which run past the end of the data",
+        return FAIL(SDB_CORRUPT, "the page claims %lld bytes, which run past the end of the data",
                     (long long)h->size);
     if (h->repetition_size + h->definition_size > h->size ||
         h->repetition_size + h->definition_size > h->uncompressed_size)
-        return FAIL(SDB_INVALID, "the levels are larger than the page");
+        return FAIL(SDB_CORRUPT, "the levels are larger than the page");
     if (h->type != PAGE_TYPE_DICTIONARY && (uint64_t)h->count > r->unread)
-        return FAIL(SDB_INVALID, "the page claims %lld values, but the column chunk has %llu left",
+        return FAIL(SDB_CORRUPT, "the page claims %lld values, but the column chunk has %llu left",
                     (long long)h->count, (unsigned long long)r->unread);
     return SDB_OK;
 }
@@ -108,7 +108,7 @@ static sdb_status read_header(struct page_reader *r, struct page_header *out)
 
     r->page_offset = r->next_offset;
     if (!room || r->next_offset >= r->chunk_end)
-        return FAIL(SDB_INVALID, "the column chunk ends before its last value");
+        return FAIL(SDB_CORRUPT, "the column chunk ends before its last value");
     for (size_t size = HEADER_GUESS;; size *= 16) {
         const size_t tried = size < room ? size : (size_t)room;
 
@@ -116,7 +116,7 @@ static sdb_status read_header(struct page_reader *r, struct page_header *out)
         at = from;
         if (sdb__thrift_read(&at, from + tried, fields, HEADER_FIELDS)) break;
         if (size >= room || size >= PARQUET_PAGE_HEADER_MAX)
-            return FAIL(SDB_INVALID, "the page header is damaged, or is larger than 16 MiB");
+            return FAIL(SDB_CORRUPT, "the page header is damaged, or is larger than 16 MiB");
     }
     *out = (struct page_header){.type = thrift_int(&fields[HEADER_TYPE], -1),
                                 .size = thrift_int(&fields[HEADER_COMPRESSED], -1),
@@ -145,7 +145,7 @@ static sdb_status read_body(struct page_reader *r, const struct page_header *h, 
     TRY(fetch(r, h->body_offset, size, &body));
     if (h->has_crc && !r->env->skips_checksums && !MUTANT(parquet_checksum_ignored) &&
         sdb__parquet_crc(body, size) != (uint32_t)h->crc)
-        return FAIL(SDB_INVALID, "the page's checksum does not match its contents");
+        return FAIL(SDB_CORRUPT, "the page's checksum does not match its contents");
     TRY(make_room(r, to, to_size));
     memcpy(to->data, body, levels);
     memset(to->data + to_size, 0, BITPACK_PADDING);
@@ -170,13 +170,13 @@ static sdb_status read_dictionary(struct page_reader *r, const struct page_heade
     const size_t count = (size_t)h->count, size = raw_size(type);
     struct value_decoder d = {0};
 
-    if (r->has_dictionary) return FAIL(SDB_INVALID, "the column chunk has a second dictionary");
+    if (r->has_dictionary) return FAIL(SDB_CORRUPT, "the column chunk has a second dictionary");
     if (h->encoding != ENCODING_PLAIN && h->encoding != ENCODING_PLAIN_DICTIONARY)
         return FAIL(SDB_INVALID, "dictionary encoding %lld is not supported",
                     (long long)h->encoding);
     TRY(read_body(r, h, &r->dictionary_page));
     if (count > UINT64_C(8) * r->dictionary_page.size / bits)
-        return FAIL(SDB_INVALID, "a dictionary of %zu bytes claims %zu values",
+        return FAIL(SDB_CORRUPT, "a dictionary of %zu bytes claims %zu values",
                     r->dictionary_page.size, count);
     TRY(make_room(r, &r->dictionary, count * size));
     TRY(sdb__parquet_decoder_start(&d, type, ENCODING_PLAIN, r->dictionary_page.data,
@@ -202,7 +202,7 @@ static sdb_status start_levels(const struct page_reader *r, int64_t encoding, un
     if (encoding != ENCODING_RLE && encoding != ENCODING_BIT_PACKED)
         return FAIL(SDB_INVALID, "level encoding %lld is not supported", (long long)encoding);
     size = encoding == ENCODING_RLE ? 4 + (size_t)get_u32(from) : bitpack_size(r->left, width);
-    if (size > r->page.size - *at) return FAIL(SDB_INVALID, "the levels are larger than the page");
+    if (size > r->page.size - *at) return FAIL(SDB_CORRUPT, "the levels are larger than the page");
     *at += size;
     if (encoding == ENCODING_RLE)
         *out = rle_decoder_of(from + 4, size - 4, width);
@@ -269,7 +269,7 @@ sdb_status sdb__parquet_pages_start(struct page_reader *r, struct parquet_env *e
     case CHUNK_READABLE: return sdb__parquet_codec_check(r->chunk->codec, false);
     case CHUNK_IS_ENCRYPTED: return FAIL(SDB_INVALID, "encrypted columns are not supported");
     case CHUNK_IS_EXTERNAL: return FAIL(SDB_INVALID, "data in another file is not supported");
-    default: return FAIL(SDB_INVALID, "its metadata in row group %zu is damaged", group);
+    default: return FAIL(SDB_CORRUPT, "its metadata in row group %zu is damaged", group);
     }
 }
 
@@ -294,9 +294,9 @@ sdb_status sdb__parquet_pages_levels(struct rle_decoder *d, unsigned count, unsi
         return SDB_OK;
     }
     if (!sdb__parquet_rle_get(d, count, out))
-        return FAIL(SDB_INVALID, "the levels are malformed or end early");
+        return FAIL(SDB_CORRUPT, "the levels are malformed or end early");
     for (unsigned i = 0; i < count; i++) is_too_large |= out[i] > max;
-    return is_too_large ? FAIL(SDB_INVALID, "a level exceeds the maximum of %u", max) : SDB_OK;
+    return is_too_large ? FAIL(SDB_CORRUPT, "a level exceeds the maximum of %u", max) : SDB_OK;
 }
 
 void sdb__parquet_pages_gather(const struct page_reader *r, const uint32_t *codes, unsigned count,

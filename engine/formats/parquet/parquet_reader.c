@@ -119,7 +119,7 @@ static sdb_status load_page(struct page_reader *pages, uint64_t *skip)
 {
     const sdb_status status = pages->left ? SDB_OK : sdb__parquet_pages_next(pages, skip);
 
-    return status == SDB_END ? FAIL(SDB_INVALID, "the column has too few values") : status;
+    return status == SDB_END ? FAIL(SDB_CORRUPT, "the column has too few values") : status;
 }
 
 /* Whole pages are skipped by their headers. Within a page, values must be decoded. */

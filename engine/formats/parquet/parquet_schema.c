@@ -141,9 +141,9 @@ static sdb_status read_type(const struct parquet_env *env, const struct thrift_f
     const int64_t length = thrift_int(&fields[ELEMENT_LENGTH], 0);
 
     if (physical < 0 || physical > PHYSICAL_FIXED)
-        return FAIL(SDB_INVALID, "unknown physical type %lld", (long long)physical);
+        return FAIL(SDB_CORRUPT, "unknown physical type %lld", (long long)physical);
     if (physical == PHYSICAL_FIXED && (length < 1 || length > INT32_MAX))
-        return FAIL(SDB_INVALID, "invalid fixed length %lld", (long long)length);
+        return FAIL(SDB_CORRUPT, "invalid fixed length %lld", (long long)length);
     *out = (struct parquet_type){.physical = (uint8_t)physical, .scale = (uint8_t)a.scale,
                                  .precision = (uint8_t)a.precision, .kind = KIND_REAL,
                                  .width = physical == PHYSICAL_FIXED ? (uint32_t)length
@@ -188,7 +188,7 @@ static sdb_status read_children(struct builder *b, struct parquet_node *node, in
         struct parquet_node *child;
 
         if (!b->elements.count)
-            return sdb__parquet_blame(node, FAIL(SDB_INVALID, "the schema ends before its last "
+            return sdb__parquet_blame(node, FAIL(SDB_CORRUPT, "the schema ends before its last "
                                                  "child"));
         TRY(read_element(b, node, depth, &child));
         if (!child->leaf_count) continue;
@@ -211,7 +211,7 @@ static sdb_status read_element(struct builder *b, struct parquet_node *parent, u
     if (!e) return SDB_NOMEM;
     if (!sdb__thrift_read(&b->elements.at, b->elements.end, fields, ELEMENT_FIELDS) ||
         name->type != THRIFT_BINARY)
-        return FAIL(SDB_INVALID, "the schema has a field without a name");
+        return FAIL(SDB_CORRUPT, "the schema has a field without a name");
     b->elements.count--;
     *e = (struct element){.node = {.parent = parent, .first_leaf = file->leaf_count}};
     e->node.name = sdb__string_keep(&file->arena, name->from, (size_t)(name->to - name->from));
@@ -220,7 +220,7 @@ static sdb_status read_element(struct builder *b, struct parquet_node *parent, u
     repetition = parent ? thrift_int(&fields[ELEMENT_REPETITION], 0) : 0;
     children = thrift_int(&fields[ELEMENT_CHILDREN], 0);
     if (repetition < 0 || repetition > REPETITION_REPEATED || children < 0)
-        return sdb__parquet_blame(*out, FAIL(SDB_INVALID, "invalid repetition or child count"));
+        return sdb__parquet_blame(*out, FAIL(SDB_CORRUPT, "invalid repetition or child count"));
     e->is_repeated = repetition == REPETITION_REPEATED;
     e->node.definition = (uint8_t)(parent ? parent->definition + (repetition != 0) : 0);
     e->node.repetition = (uint8_t)(parent ? parent->repetition + e->is_repeated : 0);
@@ -308,12 +308,12 @@ sdb_status sdb__parquet_schema_read(const struct parquet_env *env, struct thrift
     struct builder b = {env, file, elements};
     struct parquet_node *root;
 
-    if (!elements.count) return FAIL(SDB_INVALID, "the schema is empty");
+    if (!elements.count) return FAIL(SDB_CORRUPT, "the schema is empty");
     file->leaves = sdb__arena_alloc(&file->arena, array_size);
     file->columns = sdb__arena_alloc(&file->arena, array_size);
     if (!file->leaves || !file->columns) return SDB_NOMEM;
     TRY(read_element(&b, NULL, 0, &root));
-    if (b.elements.count) return FAIL(SDB_INVALID, "the schema has fields outside its root");
+    if (b.elements.count) return FAIL(SDB_CORRUPT, "the schema has fields outside its root");
     TRY(normalize_children(&file->arena, root));
     for (struct parquet_node *node = root->children; node; node = node->next)
         file->columns[file->column_count++] = node;

@@ -42,13 +42,17 @@ struct parquet_env {
     _Atomic uint64_t refused; /* the size of the last request that exceeded the budget, or 0 */
     uint32_t value_max;       /* bytes of a value */
     bool skips_checksums, reads_binary_as_text, reads_decimals_as_real;
+    bool reports_corruption; /* a malformed file is SDB_CORRUPT for the caller too */
     sdb_status (*check)(void *context); /* polled in long loops; may be NULL */
     void *context;
 };
 
 void sdb__parquet_env_init(struct parquet_env *env, const sdb_allocator *parent,
                            uint64_t memory_max);
-/* Turns SDB_NOMEM into SDB_LIMIT, with a message, if the budget was the cause. */
+/*
+ * The status for the caller. SDB_NOMEM becomes SDB_LIMIT, with a message, if the budget was the
+ * cause. SDB_CORRUPT becomes SDB_INVALID, because programs take it to mean their database.
+ */
 sdb_status sdb__parquet_env_explain(struct parquet_env *env, sdb_status status);
 
 static inline sdb_status parquet_env_check(const struct parquet_env *env)

@@ -30,7 +30,7 @@ struct variant {
 
 static sdb_status expect(bool is_valid)
 {
-    return is_valid ? SDB_OK : FAIL(SDB_INVALID, "a variant value is malformed");
+    return is_valid ? SDB_OK : FAIL(SDB_CORRUPT, "a variant value is malformed");
 }
 
 static bool take(struct span *from, uint64_t size, struct span *out)
