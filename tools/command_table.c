@@ -146,7 +146,8 @@ const struct tool_feature tool_feature_kv = {
 static const struct command transfer_subcommands[] = {
     {"import", "FILE [KEYSPACE] SOURCE",
      "Import CSV, JSON, xlsx or Parquet into a table; or a dump or an SQLite file",
-     import_details, ACCEPT_IMPORT | ACCEPT_OPENING | ACCEPT_CLIENT, 1, 3, cmd_import_any},
+     import_details, ACCEPT_IMPORT | ACCEPT_OPENING | ACCEPT_CLIENT | ACCEPT(COMPATIBILITY), 1, 3,
+     cmd_import_any},
     {"export", "FILE [KEYSPACE] TARGET",
      "Export a table, a query, a keyspace or the whole database",
      export_details, ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT_CLIENT |

@@ -49,6 +49,10 @@ enum { IN_0_3 = 1, IN_0_4_0 = 2 };
     /* files */                                                                                    \
     X(LEGACY_PARQUET_MIXED_TYPES, "parquet_mixed_types", IN_0_3)                                   \
     X(LEGACY_ARROW_INFERRED_TYPES, "arrow_inferred_types", IN_0_3)                                 \
+    X(LEGACY_JSON_AS_TEXT, "json_as_text", IN_0_4_0)                                               \
+    X(LEGACY_EMPTY_COLUMNS_AS_TEXT, "empty_columns_as_text", IN_0_4_0)                             \
+    X(LEGACY_STRICT_ARROW_TABLES, "strict_arrow_tables", IN_0_4_0)                                 \
+    X(LEGACY_CORRUPT_PARQUET, "corrupt_parquet", IN_0_4_0)                                         \
     /* storage */                                                                                  \
     X(LEGACY_LENIENT_RESTORE, "lenient_restore", IN_0_4_0)                                         \
     X(LEGACY_DROPPED_KEYSPACE_STATUS, "dropped_keyspace_status", IN_0_4_0)                         \

@@ -9,6 +9,7 @@
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/resolve/real_digits.h"
+#include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/schema/strict.h"
 
 unsigned sdb_stmt_columns(const sdb_stmt *stmt)
@@ -34,7 +35,7 @@ sdb_result_type sdb_stmt_result_type(const sdb_stmt *stmt, unsigned column)
     /* If that fails, there are no columns, and the next step reports why. */
     ASIDE(status = sdb__stmt_follow_params((sdb_stmt *)stmt));
     if (status != SDB_OK) return (sdb_result_type){0};
-    if (column < stmt->column_count) type = stmt->columns[column].strict;
+    if (column < stmt->column_count) type = type_or_shape(stmt->columns[column].strict);
     if (strict_is_dynamic(type) || type.flags & TYPE_UNCERTAIN) return (sdb_result_type){0};
     if (type.type == STRICT_INT) type.type = STRICT_INTEGER;
     if (type.type != STRICT_DECIMAL) type.places = 0;

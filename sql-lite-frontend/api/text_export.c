@@ -16,6 +16,7 @@
 #include "engine/base/status.h"
 #include "engine/formats/tabular/column_type.h"
 #include "engine/formats/xlsx/xlsx_writer.h"
+#include "engine/legacy/behaviors.h"
 #include "engine/text/embedding.h"
 #include "engine/text/formula_guard.h"
 #include "engine/text/json.h"
@@ -467,6 +468,7 @@ static sdb_status report_lost_types(struct export_run *e)
     struct text_writer text = {.arena = &e->arena};
     unsigned lost = 0, listed = 0;
 
+    if (legacy(e->stmt->sql, LEGACY_FEWER_WARNINGS)) return SDB_OK;
     write_text(&text, "the file does not keep the type of ");
     for (struct export_column *c = e->columns; c < e->columns + e->count; c++) {
         const sdb_status status = sdb__exported_type_check(&c->exported, e->medium, &e->arena);
@@ -564,7 +566,7 @@ static sdb_status describe_export(struct export_run *e)
             .guessed_type = TYPE_INFERRED, .has_json_members = sdb__nested_has_json(strict)};
         column->is_boolean = declared && ascii_ncasecmp(declared, "BOOL", 4) == 0;
         column->is_json = (declared && ascii_ncasecmp(declared, "JSON", 4) == 0) ||
-                          strict_is_nested(strict);
+                          strict_is_nested(type_or_shape(strict));
         column->is_vector =
             declared && sdb__embedding_find_checked_type(declared, &(struct embedding){0});
         column->is_loose = !column->is_vector &&

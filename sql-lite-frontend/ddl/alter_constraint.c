@@ -20,6 +20,7 @@
 #include "sql-lite-frontend/ddl/rebuild.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 
 /* ---- reading the definition --------------------------------------------------------------- */
@@ -385,7 +386,9 @@ static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *c
     if (!name) return SDB_NOMEM;
     sdb__text_add(&t, "(");
     if (has_using) sdb__text_add_bytes(&t, using.at, (size_t)(using.end - using.at));
-    else if (type.type == STRICT_TEXT) add_exact_text(&t, column);
+    else if (type.type == STRICT_TEXT ||
+             (type.type == STRICT_DECIMAL && strict_is_undecided(column->strict)))
+        add_exact_text(&t, column);
     else sdb__text_name(&t, column->name);
     sdb__text_add(&t, ")");
     if (type.type != STRICT_NONE && type.type != STRICT_ANY) {
@@ -394,6 +397,18 @@ static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *c
         if (!has_using && !column->generated) out->exact_type = sdb__strict_name(type, name);
     }
     return sdb__text_keep(&t, &stmt->arena, &out->text);
+}
+
+/* Copies the note that the statement has before the new type. */
+static void add_type_note(struct sql_text *t, const struct parse *p, const char *type)
+{
+    const char *at = p->text, *ahead = at;
+    struct token note;
+
+    while (next_word(&ahead, type).size) at = ahead;
+    note = sdb__note_after(at, type);
+    sdb__text_add_bytes(t, note.text, note.size);
+    if (note.size) sdb__text_add(t, " ");
 }
 
 static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, const char *name)
@@ -424,6 +439,7 @@ static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, c
     skip(&s); /* the name */
     sdb__text_add_bytes(&t, table->text, (size_t)(s.at - table->text));
     sdb__text_add(&t, " ");
+    add_type_note(&t, &stmt->parse, added.at);
     sdb__text_add_bytes(&t, added.at, (size_t)(using.at - added.at));
     s.at = sdb__column_type_end(s.at, s.end);
     if (peek(s).text == s.at && !at_item_end(s)) sdb__text_add(&t, " ");

@@ -13,7 +13,9 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/nested_type.h"
+#include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_vector.h"
 #include "sql-lite-frontend/types/typing.h"
 
@@ -66,6 +68,12 @@ static void add_standard_type(const struct sdb_sql *sql, struct sql_text *text,
     if (is_declared_vector(column) && !legacy(sql, LEGACY_CTAS_VECTOR_BLOB)) {
         sdb__text_add(text, " ");
         sdb__text_add(text, column->type);
+    } else if (strict_is_undecided(column->strict) && legacy(sql, LEGACY_EMPTY_COLUMNS_AS_TEXT)) {
+        sdb__text_add(text, " TEXT");
+    } else if (strict_has_shape(column->strict) || strict_is_undecided(column->strict)) {
+        sdb__text_add(text, " ");
+        sdb__note_write(text, column->strict);
+        sdb__text_add(text, sdb__strict_base_name(column->strict));
     } else if (column->strict.flags & TYPE_DOMAINS ||
                (!strict_is_dynamic(column->strict) && !(column->strict.flags & TYPE_UNCERTAIN))) {
         struct fact typed = *column;
@@ -91,6 +99,15 @@ static sdb_status choose_typed_options(const struct sdb_sql *sql, sdb_db *db,
     return status == SDB_INVALID ? SDB_OK : status;
 }
 
+static bool has_inferred_column(const struct select *s)
+{
+    for (const struct fact *column = s->columns; column < s->columns + s->column_count; column++)
+        if (strict_is_nested(column->strict) ? column->strict.flags & NESTED_OF_JSON
+                                             : strict_has_shape(column->strict))
+            return true;
+    return false;
+}
+
 sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_db *db, const char *name,
                                const struct select *s, const char **out)
 {
@@ -113,7 +130,7 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_db *db, const char *na
     sdb__text_add(&text, "CREATE TABLE ");
     sdb__text_add(&text, dialect_comment(definition->is_standard));
     sdb__text_word(&text, name);
-    sdb__text_add(&text, "(");
+    sdb__text_add(&text, has_inferred_column(s) ? "(" INFERRED_TYPES_COMMENT " " : "(");
     for (unsigned i = 0; i < s->column_count; i++) {
         sdb__text_add(&text, fits ? i ? "," : "" : i ? ",\n  " : "\n  ");
         sdb__text_word(&text, s->columns[i].name);

@@ -8,10 +8,12 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/stored_params.h"
 #include "sql-lite-frontend/types/type_standard.h"
@@ -142,6 +144,9 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
             sdb__type_vector_param(p, i->expr);
         if (column && column->affinity == AFFINITY_INTEGER) sdb__type_assigned_integer(p, &i->expr);
         if (column) sdb__type_assigned_literal(p, i->expr, column->strict);
+        if (column && strict_is_nested(column->strict) && table->text &&
+            strstr(table->text, INFERRED_TYPES_COMMENT))
+            sdb__nested_guard(p, &i->expr, column->strict);
         if (column) sdb__type_assigned_arithmetic(p, &i->expr, column->strict);
         if (column && !strict_is_own(column->strict)) sdb__type_as_plain_time(p, &i->expr);
         if (column && column->affinity <= AFFINITY_BLOB) sdb__type_as_plain_number(p, &i->expr);

@@ -13,10 +13,12 @@ static const struct nested_type *struct_column_type(const char *name, const stru
 {
     for (; name && core; core = core->outer)
         for (const struct source *s = core->from.first; s; s = s->next)
-            for (unsigned i = 0; i < s->column_count; i++)
-                if (s->columns[i].strict.type == STRICT_STRUCT &&
-                    sdb__name_compare(s->columns[i].name, name) == 0)
-                    return sdb__nested_type(s->columns[i].strict);
+            for (unsigned i = 0; i < s->column_count; i++) {
+                const struct strict type = type_or_shape(s->columns[i].strict);
+
+                if (type.type == STRICT_STRUCT && sdb__name_compare(s->columns[i].name, name) == 0)
+                    return sdb__nested_type(type);
+            }
     return NULL;
 }
 

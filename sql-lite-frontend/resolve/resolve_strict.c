@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/type_standard.h"
+#include "sql-lite-frontend/types/type_undecided.h"
 #include "sql-lite-frontend/types/type_vector.h"
 
 struct strict sdb__resolve_column_type(const struct table *table, const struct column *column)
@@ -201,6 +202,7 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
 
 void sdb__resolve_strict(struct resolver *r, struct expr *x)
 {
+    if (!r->is_definition && !resolver_keeps_results(r)) sdb__type_undecided(r->p, x);
     sdb__type_member_operands(r->p, x);
     sdb__type_lists_beside_vectors(r->p, x);
     if (x->is_standard && r->p->status == SDB_OK) apply_standard_rules(r, x);

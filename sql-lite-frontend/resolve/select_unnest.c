@@ -39,21 +39,22 @@ static bool is_repeatable(void *context MAY_BE_UNUSED, struct expr *x)
 static void add_field_columns(struct resolver *r, struct expr *x, struct select *core,
                               bool is_recursive, struct items *out)
 {
-    const struct nested_type *type = sdb__nested_type(x->strict);
+    const struct nested_type *type = sdb__nested_type(type_or_shape(x->strict));
     struct parse *p = r->p;
 
     for (unsigned i = 0; i < type->count && p->status == SDB_OK; i++) {
         struct item one = {.expr = x};
         const struct items copy = sdb__items_copy(p, &(struct items){&one, &one, 1});
         struct expr *field = sdb__parse_named_call(p, "struct_extract", copy, x->at);
+        const char *name = type->fields[i].name;
 
-        sdb__call_append(p, field, value_int(i + 1));
+        sdb__call_append(p, field, *name ? value_text(name, strlen(name)) : value_int(i + 1));
         sdb__resolve_over(r, field, core);
         if (p->status != SDB_OK) return;
-        if (is_recursive && field->strict.type == STRICT_STRUCT)
+        if (is_recursive && type_or_shape(field->strict).type == STRICT_STRUCT)
             add_field_columns(r, field, core, true, out);
         else
-            *out = items_with_name(p, *out, field, type->fields[i].name);
+            *out = items_with_name(p, *out, field, name);
     }
 }
 
@@ -121,7 +122,7 @@ void sdb__resolve_unnest_call(struct resolver *r, struct expr *x, struct select 
     }
     sdb__resolve_items(r, &x->list, core);
     if (r->p->status != SDB_OK) return;
-    if ((*list)->strict.type == STRICT_STRUCT) {
+    if (type_or_shape((*list)->strict).type == STRICT_STRUCT) {
         unnest_struct(r, x, *list, core, is_recursive);
         return;
     }

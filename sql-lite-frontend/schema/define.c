@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/schema/schema.h"
 #include "sql-lite-frontend/schema/standard_table.h"
@@ -203,6 +204,17 @@ static void define_type(struct parse *p, const struct table *table,
                      : is_standard        ? POLICY_ROUND : table->policy;
 }
 
+static void take_note(struct parse *p, const struct column_definition *c, struct column *column)
+{
+    const char *at = p->text + c->at, *end;
+
+    if (column->strict.type != STRICT_JSON && column->strict.type != STRICT_ANY) return;
+    end = p->end ? p->end : strchr(at, 0);
+    (void)next_word(&at, end); /* the column's name */
+    if (p->status == SDB_OK)
+        p->status = sdb__note_apply(p->arena, sdb__note_after(at, end), &column->strict);
+}
+
 static void add_columns(struct parse *p, struct table *table, const struct definition *d)
 {
     const bool has_marks = p->end || strstr(p->text, DIALECT_STANDARD);
@@ -224,6 +236,7 @@ static void add_columns(struct parse *p, struct table *table, const struct defin
         column->type = c->type;
         column->is_marked = has_marks && sdb__column_has_mark(p, c);
         define_type(p, table, c, column);
+        take_note(p, c, column);
         for (const struct constraint *k = c->constraints.first; k; k = k->next)
             constrain_column(p, table, column, k);
         if (column->generated && column->standard)

@@ -57,9 +57,36 @@ static inline struct strict list_element_type(struct strict list)
     return sdb__nested_type(list)->fields[0].type;
 }
 
-/* A type without its flags, as a constant argument of a call. */
+/* JSON can have the number of a list or struct type, which is its shape (column_note.h). */
+static inline bool strict_has_shape(struct strict type)
+{
+    return type.type == STRICT_JSON && type.nested;
+}
+
+static inline struct strict json_with_shape(struct strict shape)
+{
+    assert(strict_is_nested(shape));
+    return (struct strict){.type = STRICT_JSON, .nested = shape.nested};
+}
+
+static inline struct strict json_shape_of(struct strict json)
+{
+    struct strict shape = {.type = STRICT_STRUCT, .nested = json.nested};
+
+    assert(strict_has_shape(json));
+    if (!*sdb__nested_type(shape)->fields->name) shape.type = STRICT_LIST;
+    return shape;
+}
+
+static inline struct strict type_or_shape(struct strict type)
+{
+    return strict_has_shape(type) ? json_shape_of(type) : type;
+}
+
+/* A type without its flags or shape, as a constant argument of a call. */
 static inline int64_t strict_to_code(struct strict t)
 {
+    if (!strict_is_nested(t)) t.nested = 0;
     return (int64_t)t.nested << 24 | (t.precision ? t.places << 16 | t.precision << 8 : 0) | t.type;
 }
 

@@ -263,7 +263,7 @@ bool sdb__strict_find_alias(const char *name, struct strict *out)
 
 const char *sdb__strict_base_name(struct strict type)
 {
-    return type.nested ? sdb__nested_type(type)->name : types[type.type].name;
+    return strict_is_nested(type) ? sdb__nested_type(type)->name : types[type.type].name;
 }
 
 const char *sdb__strict_name(struct strict type, char buffer[STRICT_NAME_MAX])

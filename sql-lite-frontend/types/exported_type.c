@@ -51,7 +51,7 @@ static sdb_status check_inferred_type(struct exported_type *column, struct arena
     ASIDE(status = sdb__columns_decide(inferred, 1, &default_import, ',', false, &has_changed));
     if (status != SDB_OK) return SDB_END; /* the import would ask how to read its dates */
     TRY(sdb__shape_type(&inferred->shape, arena, &nested));
-    if (nested && inferred->format.type == SDB_READER_JSON)
+    if (nested && inferred->format.type == SDB_READER_JSON && !sdb__shape_varies(&inferred->shape))
         TRY(sdb__nested_type_parse(arena, nested, &type));
     else
         (void)sdb__strict_find(reader_import_type_name(inferred), &type);
@@ -66,6 +66,7 @@ sdb_status sdb__exported_type_check(struct exported_type *column, struct export_
     if (type.flags & TYPE_DOMAINS || strict_is_vector(type)) return SDB_END;
     if (strict_is_dynamic(type)) return SDB_OK;
     if (!column->has_values) return SDB_END;
+    if (strict_has_shape(type) && column->inferred.profile.counts[CLASS_NESTED]) return SDB_OK;
     switch (type.type) {
     case STRICT_DECIMAL:
     case STRICT_INTERVAL:

@@ -99,7 +99,10 @@ static sdb_status match_fields(struct arena *arena, struct json object, struct s
         if (position < to->count)
             out[position] = (struct matched_field){steps.value, source_type_at(from, i)};
         else if (!strict_is_nested(from))
-            return SDB_END;
+            return FAIL(SDB_INVALID, "cannot convert an object with the field %.*s to %.200s; the "
+                        "type JSON takes any field",
+                        (int)(member_size(steps.key) < 100 ? member_size(steps.key) : 100),
+                        (const char *)steps.key.from, to->name);
     }
     return SDB_OK;
 }
@@ -206,6 +209,15 @@ static sdb_status cast_member(struct nested_caster *c, struct json member, struc
     c->out.buffer.size = start;
     write_text(&c->out, "null");
     return SDB_OK;
+}
+
+sdb_status sdb__json_member_cast(struct arena *arena, struct json member,
+                                 const struct nested_field *to, struct value *out)
+{
+    struct nested_caster c = {nested_writer(arena, NESTED_BYTES_MAX), arena, .is_from_json = true};
+
+    return sdb__nested_finish(&c.out, cast_member(&c, member, strict_of(STRICT_NONE), to), arena,
+                              out);
 }
 
 static sdb_status write_as_json(struct nested_caster *c, struct json member, struct strict type)

@@ -2,7 +2,9 @@
 /* nested_expr.c: finds the types of members, and builds the calls that convert them. */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/parse/extended.h"
+#include "sql-lite-frontend/schema/member_merge.h"
 #include "sql-lite-frontend/types/type_nested.h"
+#include "sql-lite-frontend/types/type_shape.h"
 #include "sql-lite-frontend/types/type_text_number.h"
 
 bool sdb__expr_is_predicate(const struct expr *x)
@@ -145,8 +147,9 @@ void sdb__nested_coerce(struct parse *p, struct expr **at, struct strict to, boo
 
     if (p->status != SDB_OK) return;
     from = sdb__expr_type(*at);
-    if (from.nested == to.nested) return;
-    if (from.nested && from.flags & NESTED_OF_JSON && to.type == STRICT_TEXT) {
+    if (strict_has_shape(to)) to = strict_of(STRICT_JSON);
+    if ((strict_is_nested(from) ? from.nested : 0) == to.nested) return;
+    if (strict_is_nested(from) && from.flags & NESTED_OF_JSON && to.type == STRICT_TEXT) {
         sdb__nested_coerce(p, at, strict_of(STRICT_JSON), false);
         sdb__expr_coerce(p, at, to);
         return;
@@ -162,6 +165,15 @@ void sdb__nested_coerce(struct parse *p, struct expr **at, struct strict to, boo
     if (p->status == SDB_OK) *at = cast;
 }
 
+void sdb__nested_assign(struct parse *p, struct expr **at, struct strict column)
+{
+    const struct strict from = (*at)->strict;
+
+    if (from.flags & NESTED_OF_JSON && sdb__fields_differ(from, column))
+        sdb__nested_coerce(p, at, strict_of(STRICT_JSON), false);
+    sdb__nested_coerce(p, at, column, false);
+}
+
 bool sdb__expr_may_be_list(const struct expr *x)
 {
     const struct strict type = sdb__member_type_of(x);
@@ -172,10 +184,12 @@ bool sdb__expr_may_be_list(const struct expr *x)
 
 struct strict sdb__expr_require_list(struct parse *p, struct expr **at, const char *function)
 {
-    const struct strict type = p->status == SDB_OK ? sdb__member_type_of(*at) : strict_of(0);
-    const struct strict element = strict_of(type.type ? STRICT_ANY : STRICT_NONE);
+    struct strict type = {0}, element;
     char name[STRICT_NAME_MAX];
 
+    if (p->status == SDB_OK) sdb__shape_cast(p, at, false);
+    if (p->status == SDB_OK) type = sdb__member_type_of(*at);
+    element = strict_of(type.type ? STRICT_ANY : STRICT_NONE);
     if (type.type == STRICT_LIST) return list_element_type(type);
     if (p->status == SDB_OK && !sdb__expr_may_be_list(*at)) {
         sdb__parse_fail(p, SDB_INVALID, (*at)->at, "%s() expects a list, got %s", function,

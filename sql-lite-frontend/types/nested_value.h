@@ -76,6 +76,10 @@ bool sdb__nested_can_cast(struct strict from, struct strict to);
 SDB_MUST_USE sdb_status sdb__nested_cast(struct arena *arena, struct strict from, struct strict to,
                                          bool is_try, struct value *v);
 
+/* Casts one member of a JSON document, and returns its text as a member of that type. */
+SDB_MUST_USE sdb_status sdb__json_member_cast(struct arena *arena, struct json member,
+                                              const struct nested_field *to, struct value *out);
+
 /* ---- nested_text.c: the text that DuckDB writes and reads, such as {'a': [x, NULL]} -------- */
 
 SDB_MUST_USE sdb_status sdb__nested_display(struct text_writer *w, struct arena *arena,

@@ -121,7 +121,7 @@ static APART sdb_status apply_policy(const struct column *column, struct arena *
     sdb_status status;
 
     /* These three leave a message for sdb__column_refuse(). */
-    if (column->strict.nested)
+    if (strict_is_nested(column->strict))
         status = sdb__typed_cast(arena, strict_of(STRICT_NONE), column->strict, value);
     else if (column->is_spatial)
         status = check_geometry(column, arena, value);
@@ -161,7 +161,7 @@ sdb_status sdb__column_refuse(const struct table *table, const struct column *co
 
     (void)snprintf(type, sizeof type, "%s", column->type);
     for (char *at = type; *at; at++) *at = (char)ascii_to_upper(*at);
-    if (column->strict.nested || column->is_spatial ||
+    if (strict_is_nested(column->strict) || column->is_spatial ||
         column_is_vector(column, &(struct embedding){0}))
         return sdb__status_add(SDB_CONSTRAINT, "%s column %s.%s", type, table->name, column->name);
     if (value->type == VALUE_INT && column->range)

@@ -7,6 +7,7 @@
 
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/decimal_math.h"
+#include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -280,7 +281,7 @@ void sdb__type_assigned_arithmetic(struct parse *p, struct expr **at, struct str
     const struct strict type = (*at)->strict;
     struct expr *call, *places;
 
-    if (type.nested && column.nested) sdb__expr_coerce(p, at, column);
+    if (strict_is_nested(type) && strict_is_nested(column)) sdb__nested_assign(p, at, column);
     if (column.type != STRICT_DECIMAL || !column.precision || type.type != STRICT_DECIMAL ||
         !(type.flags & DECIMAL_COMPUTED) || (type.precision && type.places <= column.places))
         return;

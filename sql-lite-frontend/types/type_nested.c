@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/legacy/schema/semantics.h"
+#include "sql-lite-frontend/types/type_shape.h"
 
 #define TEXT_FUNCTIONS                                                                             \
     "like ilike glob regexp* instr strpos contains starts_with ends_with substr* left right "      \
@@ -42,6 +43,7 @@ static bool unify_with_nested(struct parse *p, struct expr **const *slots, size_
 {
     size_t first = 0, text = 0;
 
+    if (sdb__shape_unify(p, slots, count, out)) return true;
     while (first < count && !strict_is_nested((*slots[first])->strict)) first++;
     if (first == count) return false;
     while (text < count && !stays_text(*slots[text], is_compared)) text++;
@@ -173,6 +175,8 @@ static void unify_searched(struct parse *p, struct expr **left, struct select *s
         (!strict_is_nested((*left)->strict) && !strict_is_nested(select->columns[column].strict)))
         return;
     slots = sdb__column_slots(p, select, column, &count);
+    sdb__shape_cast(p, left, false);
+    for (size_t i = 0; i < count; i++) sdb__shape_cast(p, slots[i], false);
     type = sdb__member_type_common(p, sdb__member_type_of(*left), slots, count);
     sdb__nested_coerce(p, left, type, false);
     for (size_t i = 0; i < count; i++) sdb__nested_coerce(p, slots[i], type, false);
@@ -207,8 +211,9 @@ static void type_nested_operator(const struct typing *t, struct expr *x, struct 
         sdb__nested_coerce(p, &x->left, strict_of(STRICT_TEXT), false);
     } else if (x->op == OP_CONCAT && type.type == STRICT_STRUCT &&
                x->right->strict.type != STRICT_LIST) {
-        if (x->left->strict.nested) sdb__nested_coerce(p, &x->left, strict_of(STRICT_TEXT), false);
-        if (x->right->strict.nested)
+        if (strict_is_nested(x->left->strict))
+            sdb__nested_coerce(p, &x->left, strict_of(STRICT_TEXT), false);
+        if (strict_is_nested(x->right->strict))
             sdb__nested_coerce(p, &x->right, strict_of(STRICT_TEXT), false);
     } else if (x->op == OP_CONCAT &&
                (!sdb__expr_may_be_list(x->left) || !sdb__expr_may_be_list(x->right))) {
@@ -227,9 +232,11 @@ static void type_nested_operator(const struct typing *t, struct expr *x, struct 
 
 bool sdb__type_nested(const struct typing *t, struct expr *x)
 {
-    const struct expr *operand = nested_operand(x);
+    const struct expr *operand;
     unsigned column = 0;
 
+    if (sdb__shape_operands(t->p, x) || t->p->status != SDB_OK) return true;
+    operand = nested_operand(x);
     if (operand && x->op == OP_PLUS && !x->is_standard) return true;
     if (x->kind == EXPR_CAST) return type_nested_cast(t->p, x);
     if (x->kind == EXPR_IN && x->select && x->left->kind == EXPR_ROW) {

@@ -33,6 +33,8 @@ struct strict sdb__member_type_common(struct parse *p, struct strict known,
 
 /* A cast from or to a nested type. */
 void sdb__nested_coerce(struct parse *p, struct expr **at, struct strict to, bool is_try);
+/* The cast for a column. It refuses a field of a JSON file that the column lacks. */
+void sdb__nested_assign(struct parse *p, struct expr **at, struct strict column);
 /* Requires a list, and returns the type of its elements. An untyped value is read as JSON. */
 struct strict sdb__expr_require_list(struct parse *p, struct expr **at, const char *function);
 /* Casts *at to `type`, and makes it return its text as a member, which is never SQL's NULL. */
@@ -41,6 +43,11 @@ void sdb__expr_to_member(struct parse *p, struct expr **at, struct strict type);
 void sdb__expr_from_member(struct parse *p, struct expr *x, struct strict type);
 /* Appends a constant to the arguments of a call. */
 void sdb__call_append(struct parse *p, struct expr *call, struct value v);
+
+/* ---- nested_guard.c ----------------------------------------------------------------------- */
+
+/* Makes *at fail if a cast to the list or struct type would drop a field or round a number. */
+void sdb__nested_guard(struct parse *p, struct expr **at, struct strict type);
 
 /* ---- type_nested.c ------------------------------------------------------------------------ */
 

@@ -632,9 +632,9 @@ void sdb__standard_assignment(struct parse *p, struct expr **at, const struct co
     if (type.type == STRICT_TEXT) sdb__type_param_as_text(p, *at);
     if (!column->is_spatial && !column_is_vector(column, &(struct embedding){0}))
         convert_escapes(p, at, type, true);
-    if ((*at)->strict.nested && type.type == STRICT_JSON) sdb__expr_coerce(p, at, type);
+    if (strict_is_nested((*at)->strict) && type.type == STRICT_JSON) sdb__expr_coerce(p, at, type);
     if (!strict_is_integer(type) && type.type != STRICT_TEXT && type.type != STRICT_DECIMAL) return;
-    if ((*at)->strict.nested) sdb__expr_coerce(p, at, type);
+    if (strict_is_nested((*at)->strict)) sdb__expr_coerce(p, at, type);
     if (is_decimal_literal(*at)) make_literal_exact(p, *at = sdb__expr_copy(p, *at));
     if (type.type == STRICT_TEXT) keep_digits_in_text(p, at);
     /* The column's affinity would make a real of a decimal, and a digit of a BOOLEAN. */

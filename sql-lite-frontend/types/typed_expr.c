@@ -111,7 +111,7 @@ void sdb__expr_coerce(struct parse *p, struct expr **at, struct strict to)
 
     if (p->status != SDB_OK || strict_is_dynamic(to)) return;
     from = sdb__expr_type(*at);
-    if (from.nested || to.nested) {
+    if (strict_is_nested(from) || strict_is_nested(to)) {
         sdb__nested_coerce(p, at, to, false);
         return;
     }

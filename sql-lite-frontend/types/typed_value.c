@@ -259,7 +259,8 @@ sdb_status sdb__typed_cast(struct arena *arena, struct strict from, struct stric
     sdb_status status;
 
     if (v->type == VALUE_NULL || strict_is_dynamic(to)) return SDB_OK;
-    if (from.nested || to.nested) return sdb__nested_cast(arena, from, to, false, v);
+    if (strict_is_nested(from) || strict_is_nested(to))
+        return sdb__nested_cast(arena, from, to, false, v);
     status = sdb__typed_can_cast(from, to) ? cast_by_target(arena, from, to, &result) : SDB_END;
     if (status == SDB_OK) *v = result;
     return status == SDB_END ? sdb__fail_conversion(v, to) : status;

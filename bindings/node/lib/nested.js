@@ -5,36 +5,77 @@
 const { types } = require('node:util');
 const { isPlainObject } = require('./check');
 
-/** @typedef {{ name: string, members: Type[] }} Type A list or struct has members. */
+/** @typedef {{ name: string, members: Type[], fields: string[] }} Type A struct has fields. */
 
 const DEPTH_MAX = 32;
 const TYPE_TOKEN = /(?:"[^"]*")+ |\w+ |DECIMAL\(\d+,\d+\)|\w+|\[\]|\)/g;
-const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^,:[\]{}]+/g;
+const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s,:[\]{}]+/g;
 const KNOWN_TYPES_MAX = 256;
 /** @type {Map<string, Type>} */
 const knownTypes = new Map();
 
+/** @type {Type} Of a part of a document that its shape does not describe. */
+const UNTYPED = { name: 'ANY', members: [], fields: [] };
+
+/** @param {string[]} tokens In reverse order. */
+function takeFieldName(tokens) {
+  const name = tokens.at(-1)?.endsWith(' ') ? String(tokens.pop()).slice(0, -1) : '';
+  return name.startsWith('"') ? name.slice(1, -1).replaceAll('""', '"') : name;
+}
+
 /** @param {string[]} tokens In reverse order. @returns {Type} */
 function takeType(tokens) {
-  if (tokens.at(-1)?.endsWith(' ')) tokens.pop(); // the name of a field
   /** @type {Type} */
-  let type = { name: String(tokens.pop()), members: [] };
+  let type = { name: String(tokens.pop()), members: [], fields: [] };
   if (type.name === 'STRUCT') {
-    while (tokens.length > 0 && tokens.at(-1) !== ')') type.members.push(takeType(tokens));
+    while (tokens.length > 0 && tokens.at(-1) !== ')') {
+      type.fields.push(takeFieldName(tokens));
+      type.members.push(takeType(tokens));
+    }
     tokens.pop();
   }
-  for (; tokens.at(-1) === '[]'; tokens.pop()) type = { name: 'LIST', members: [type] };
+  for (; tokens.at(-1) === '[]'; tokens.pop()) type = { name: 'LIST', members: [type], fields: [] };
   return type;
 }
 
 /** @param {string} token @param {string} type @param {boolean} bigints @returns {unknown} */
 function scalarOf(token, type, bigints) {
   if (token === 'null') return null;
-  if (type.startsWith('DECIMAL')) return token;
+  if (type.startsWith('DECIMAL') && !token.startsWith('"')) return token;
+  if (type === 'REAL') return JSON.parse(token);
   if (type !== 'BLOB') return bigints && /^-?\d+$/.test(token) ? BigInt(token) : JSON.parse(token);
   const digits = token.replace(/["\\x]/g, ''), blob = Buffer.alloc(digits.length / 2);
   blob.write(digits, 'hex');
   return blob;
+}
+
+/** The text of one value. @param {string[]} tokens In reverse order. @returns {string} */
+function takeJson(tokens) {
+  const first = String(tokens.pop()), items = [];
+  if (first !== '[' && first !== '{') return first;
+  while (tokens.length > 0 && tokens.at(-1) !== ']' && tokens.at(-1) !== '}') {
+    items.push((first === '{' ? `${tokens.pop()}:` : '') + takeJson(tokens));
+  }
+  return first + items.join() + tokens.pop();
+}
+
+/**
+ * A document of a JSON column may lack fields of its shape, and have others.
+ * @param {string[]} tokens In reverse order, after the opening brace.
+ * @param {Type} type
+ * @param {boolean} bigints
+ */
+function takeObject(tokens, type, bigints) {
+  /** @type {[string, unknown][]} */
+  const fields = type.fields.map(name => [name, null]);
+  for (let i = 0; tokens.length > 0 && tokens.at(-1) !== '}'; i++) {
+    const name = JSON.parse(String(tokens.pop()));
+    const at = type.fields[i] === name ? i : type.fields.indexOf(name);
+    fields[at < 0 ? fields.length : at] =
+      [name, takeValue(tokens, type.members[at] ?? UNTYPED, bigints)];
+  }
+  tokens.pop();
+  return type.fields[0] === '' ? fields.map(field => field[1]) : Object.fromEntries(fields);
 }
 
 /**
@@ -44,20 +85,15 @@ function scalarOf(token, type, bigints) {
  * @returns {unknown}
  */
 function takeValue(tokens, type, bigints) {
-  const first = String(tokens.pop());
-  if (first === 'null' || type.members.length === 0) return scalarOf(first, type.name, bigints);
-  if (type.name === 'LIST') {
-    const elements = [];
-    while (tokens.length > 0 && tokens.at(-1) !== ']') {
-      elements.push(takeValue(tokens, type.members[0], bigints));
-    }
-    tokens.pop();
-    return elements;
+  if (type.name === 'JSON' && !/^["n]/.test(String(tokens.at(-1)))) return takeJson(tokens);
+  const first = String(tokens.pop()), elements = [];
+  if (first === '{') return takeObject(tokens, type, bigints);
+  if (first !== '[') return scalarOf(first, type.name, bigints);
+  while (tokens.length > 0 && tokens.at(-1) !== ']') {
+    elements.push(takeValue(tokens, type.name === 'LIST' ? type.members[0] : UNTYPED, bigints));
   }
-  const fields = type.members.map(
-    member => [scalarOf(String(tokens.pop()), 'TEXT', false), takeValue(tokens, member, bigints)]);
   tokens.pop();
-  return fields[0][0] === '' ? fields.map(field => field[1]) : Object.fromEntries(fields);
+  return elements;
 }
 
 /** @param {string} typeName @param {string} text @param {boolean} bigints */

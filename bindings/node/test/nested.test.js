@@ -28,3 +28,13 @@ test('lists and structs are arrays and objects', async t => {
   cycle.push(cycle);
   throws(() => echo.get([cycle]), /nested over 32 deep/);
 });
+
+test('documents with varied fields are objects', t => {
+  const db = open(t);
+  db.exec(`PRAGMA dialect = standard;
+    CREATE TABLE n(o /* sdb:shape STRUCT("a b" TEXT, d DECIMAL, j JSON) */ JSON);
+    INSERT INTO n VALUES ('{"d": 1.50, "j": {"k": [1, "x y"]}, "new": [{"z": 1}]}'), ('{}')`);
+  deepEqual(db.prepare('FROM n').pluck().all(), [
+    { 'a b': null, d: '1.50', j: '{"k":[1,"x y"]}', new: [{ z: 1 }] },
+    { 'a b': null, d: null, j: null }]);
+});

@@ -332,11 +332,40 @@ def parse(column: str | None, kind: str, value: Any) -> Any:
 
 
 _TYPE_TOKEN = re.compile(r'(?:"[^"]*")+ |\w+ |DECIMAL\(\d+,\d+\)|\w+|\[\]|\)')
-_NESTED_JSON = json.JSONDecoder(parse_float=Decimal, object_pairs_hook=list)
+
+
+class _Pairs(list[tuple[str, Any]]):
+    """The members of a JSON object. Those of an unnamed struct all have the same key."""
+
+
+_NESTED_JSON = json.JSONDecoder(parse_float=Decimal, object_pairs_hook=_Pairs)
 _Reader: TypeAlias = Callable[[Any], Any]
 
 
+def _read_untyped(value: Any) -> Any:
+    """Convert a part of a document that the shape of its JSON column does not describe."""
+    if isinstance(value, _Pairs):
+        return {key: _read_untyped(member) for key, member in value}
+    if isinstance(value, list):
+        return [_read_untyped(element) for element in value]
+    return float(value) if isinstance(value, Decimal) else value
+
+
+def _json_text(value: Any) -> str:
+    if isinstance(value, _Pairs):
+        return "{" + ",".join(f"{_json_text(key)}:{_json_text(v)}" for key, v in value) + "}"
+    if isinstance(value, list):
+        return "[" + ",".join(map(_json_text, value)) + "]"
+    return str(value) if isinstance(value, Decimal) else json.dumps(value, ensure_ascii=False)
+
+
 def _read_scalar(kind: str, value: Any) -> Any:
+    if kind == "JSON" and not isinstance(value, str):
+        return _json_text(value)
+    if isinstance(value, list):
+        return _read_untyped(value)
+    if kind == "REAL" and isinstance(value, int):
+        return float(value)
     if kind in _PARSERS:
         return parse(None, kind, value)
     if kind == "BLOB":
@@ -344,30 +373,47 @@ def _read_scalar(kind: str, value: Any) -> Any:
     return float(value) if isinstance(value, Decimal) else value
 
 
-def _read_list(read: _Reader, elements: list[Any]) -> list[Any]:
+def _read_list(read: _Reader, elements: Any) -> Any:
+    if isinstance(elements, _Pairs) or not isinstance(elements, list):
+        return _read_untyped(elements)
     return [None if element is None else read(element) for element in elements]
 
 
-def _read_struct(readers: list[_Reader], pairs: list[tuple[str, Any]]) -> Any:
-    fields = [
-        (name, None if value is None else read(value))
-        for read, (name, value) in zip(readers, pairs, strict=True)
-    ]
-    return dict(fields) if fields[0][0] else tuple(value for _, value in fields)
+def _read_row(readers: list[_Reader], pairs: _Pairs) -> tuple[Any, ...]:
+    return tuple(
+        None if value is None else read(value)
+        for read, (_, value) in zip(readers, pairs, strict=True)
+    )
+
+
+def _read_struct(readers: dict[str, _Reader], pairs: Any) -> Any:
+    """A document of a JSON column may lack fields of its shape, and have others."""
+    if not isinstance(pairs, _Pairs):
+        return _read_untyped(pairs)
+    fields = dict.fromkeys(readers)
+    for name, value in pairs:
+        fields[name] = None if value is None else readers.get(name, _read_untyped)(value)
+    return fields
+
+
+def _take_field_name(tokens: list[str]) -> str:
+    name = tokens.pop()[:-1] if tokens[-1].endswith(" ") else ""
+    return name[1:-1].replace('""', '"') if name.startswith('"') else name
 
 
 def _take_reader(tokens: list[str]) -> _Reader:
     """Consume one type from tokens in reverse order."""
-    if tokens[-1].endswith(" "):  # the name of a field
-        tokens.pop()
     kind = tokens.pop().partition("(")[0]
     read: _Reader = partial(_read_scalar, kind)
     if kind == "STRUCT":
         fields = []
         while tokens[-1] != ")":
-            fields.append(_take_reader(tokens))
+            fields.append((_take_field_name(tokens), _take_reader(tokens)))
         tokens.pop()
-        read = partial(_read_struct, fields)
+        if fields[0][0]:
+            read = partial(_read_struct, dict(fields))
+        else:
+            read = partial(_read_row, [reader for _, reader in fields])
     while tokens and tokens[-1] == "[]":
         tokens.pop()
         read = partial(_read_list, read)

@@ -271,7 +271,8 @@ static sdb_status read_schema(struct data_frame *frame, struct ArrowArrayStream 
         struct arrow_field *field = &frame->root.children[i];
 
         sdb__text_add(&text, i ? ", " : "CREATE TABLE x(");
-        sdb__arrow_declare(&text, &frame->arena, field, has_nested_types ? &field->nested : NULL);
+        sdb__arrow_declare(&text, &frame->arena, field, "ANY",
+                           has_nested_types ? &field->nested : NULL);
     }
     sdb__text_add(&text, ") STRICT");
     return sdb__text_keep(&text, &frame->arena, &frame->declaration);

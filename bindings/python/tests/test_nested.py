@@ -61,6 +61,19 @@ class NestedTest(DatabaseTest):
         self.db.executescript("CREATE TABLE u AS SELECT ['a];'] AS l;")
         self.assertEqual(self.value("FROM u"), ["a];"])
 
+    def test_documents_with_varied_fields_are_dicts(self) -> None:
+        path = os.path.join(self.folder, "varied.jsonl")
+        with open(path, "w", encoding="utf-8") as file:
+            file.write('{"o": {"a b": "2024-02-29", "r": 1, "j": [1]}}\n'
+                       '{"o": {"r": 0.5, "j": {"k": 1.10}}}\n')
+        self.db.commit()
+        db = self.connect(file_access=True)
+        db.execute(f"CREATE TABLE u AS FROM '{path}'")
+        db.execute("UPDATE u SET o = json_set(o, '$.new', json('[{}]')) WHERE o.r < 1")
+        self.assertEqual(repr(db.execute("FROM u").fetchall()), repr([
+            ({"a b": date(2024, 2, 29), "r": 1.0, "j": "[1]"},),
+            ({"a b": None, "r": 0.5, "j": '{"k":1.10}', "new": [{}]},)]))
+
     def test_bad_parameters_are_refused(self) -> None:
         cycle: list[object] = []
         cycle.append(cycle)

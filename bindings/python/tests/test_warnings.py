@@ -133,6 +133,25 @@ class WarningTest(DatabaseTest):
             with self.warns(f'column "{name}" has a narrower type'):
                 self.db.insert_arrow("t", pyarrow.table({name: [value, value]}))
 
+    @needs("pyarrow")
+    def test_a_table_from_a_frame_does_not_round_later_ones(self):
+        import pyarrow
+
+        self.db.execute("PRAGMA dialect = standard")
+        first = pyarrow.table({"n": [1], "d": [Decimal("1.5")], "e": [None]})
+        self.db.insert_arrow("t", first)
+        self.db.execute("PRAGMA compatibility = 'strict_arrow_tables, empty_columns_as_text'")
+        self.db.insert_arrow("old", first)
+        for table in "t", "old":
+            self.db.insert_arrow(table, pyarrow.table({"n": [2.0], "e": [10115]}))
+            for name, value in {"n": 1.5, "d": Decimal("1.25")}.items():
+                with self.assertRaises(sdb.IntegrityError):
+                    self.db.insert_arrow(table, pyarrow.table({name: [value]}))
+        query = "SELECT t.e, old.e FROM t, old WHERE t.e = ? AND old.e = ?"
+        self.assertEqual(self.db.execute(query, ["10115"] * 2).fetchall(), [(10115, "10115")])
+        self.db.execute("INSERT INTO t(n) VALUES (1.5)")
+        self.assertRaises(sdb.IntegrityError, self.db.execute, "INSERT INTO old(n) VALUES (1.5)")
+
     @needs("sqlalchemy")
     def test_sqlalchemy_warns_at_the_call(self):
         import sqlalchemy

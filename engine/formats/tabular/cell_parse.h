@@ -28,7 +28,8 @@ enum {
     NUMBER_INFINITE = 1 << 3,
     NUMBER_GROUPED = 1 << 4,   /* it has, or may have, thousands marks */
     NUMBER_UNSPACED = 1 << 5,  /* it is not just digits grouped by spaces, like a phone number */
-    NUMBER_DECORATED = 1 << 6  /* it is not written as -?digits[.digits] */
+    NUMBER_DECORATED = 1 << 6, /* it is not written as -?digits[.digits] */
+    NUMBER_PADDED = 1 << 7     /* 1.10, but not 1.0; set only in an undecided column */
 };
 
 enum { NUMBER_TEXT_MAX = 400 }; /* longer cells are text */

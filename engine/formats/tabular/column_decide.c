@@ -221,11 +221,12 @@ static sdb_status decide_number(struct decision *d, struct column_format *format
     if (d->column->wanted != TYPE_INFERRED) return SDB_OK;
     explain_serial_dates(d);
     format->type = p->fraction & mark ? SDB_READER_REAL : SDB_READER_INTEGER;
-    inexact = format->type == SDB_READER_REAL ? NUMBER_WIDE : NUMBER_OVERFLOW;
+    inexact = format->type == SDB_READER_REAL ? NUMBER_WIDE | NUMBER_PADDED : NUMBER_OVERFLOW;
     if (!(p->number_traits & inexact)) return SDB_OK;
     format->type = p->number_traits & NUMBER_INFINITE ? SDB_READER_TEXT : SDB_READER_DECIMAL;
-    EXPLAIN(d, "is %s, to keep all the digits of its long numbers",
-            sdb_reader_type_name((sdb_reader_type)format->type));
+    if (p->number_traits & inexact & ~(unsigned)NUMBER_PADDED)
+        EXPLAIN(d, "is %s, to keep all the digits of its long numbers",
+                sdb_reader_type_name((sdb_reader_type)format->type));
     return SDB_OK;
 }
 
@@ -259,6 +260,9 @@ static sdb_status decide_moment(struct decision *d, struct column_format *format
     const bool is_inferred = d->column->wanted == TYPE_INFERRED;
     unsigned order;
 
+    /* An undecided column would lose the offset, and 1.2.10 may be a version. */
+    if (is_inferred && d->column->is_undecided && traits & (MOMENT_ZONED | MOMENT_SHORT_YEAR))
+        return SDB_OK;
     if (is_inferred && traits & MOMENT_ZONED && traits & MOMENT_LOCAL) {
         EXPLAIN(d, "is TEXT, because only some of its times have a UTC offset; to take the others "
                 "as UTC, use %s", OPTION(d->options, "types", "NAME:timestamp"));
@@ -332,7 +336,10 @@ sdb_status sdb__columns_decide(struct reader_column *columns, unsigned count,
 
         d.column = c;
         d.name = sdb__import_excerpt(c->name, strlen(c->name));
-        TRY(decide(&d, &format));
+        if (c->is_undecided && c->wanted == TYPE_INFERRED) /* if it is ambiguous, it stays text */
+            ASIDE(decide(&d, &format));
+        else
+            TRY(decide(&d, &format));
         if (memcmp(&format, &c->format, sizeof format) != 0) *out_has_changed = true;
         c->format = format;
     }

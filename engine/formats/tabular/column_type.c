@@ -127,10 +127,25 @@ static enum cell_class parse(const struct reader_column *c, const struct text_ce
     return is_blob(cell) ? CLASS_BLOB : CLASS_TEXT;
 }
 
+/* Notes what the value of a number would lose of its text. 1e5 is a code, unlike 1e+5 and 1.5e3. */
+static APART void note_lost_digits(const struct text_cell *cell, struct parsed_cell *parsed)
+{
+    struct number *n = &parsed->number;
+    uint32_t end = 0;
+
+    while (end < cell->size && ascii_is_digit(cell->text[end])) end++;
+    if (end && end + 1 < cell->size && ascii_to_lower(cell->text[end]) == 'e' &&
+        ascii_is_digit(cell->text[end + 1]) && cell->kind != CELL_NUMBER)
+        parsed->class = CLASS_TEXT;
+    if (n->fraction && n->tail > 1 && n->digits % 10 == 0) n->traits |= NUMBER_PADDED;
+}
+
 void sdb__cell_parse(const struct reader_column *c, const struct text_cell *cell, unsigned order,
                      struct parsed_cell *out)
 {
     out->class = (uint8_t)parse(c, cell, order, out);
+    if (c->is_undecided && c->wanted == TYPE_INFERRED && out->class == CLASS_NUMBER)
+        note_lost_digits(cell, out);
 }
 
 /* ---- profiles ----------------------------------------------------------------------------- */

@@ -62,6 +62,8 @@ struct reader_column {
     bool is_requested; /* `wanted` comes from the `types` option, not from a table */
     bool is_optional;  /* it has no name, and is dropped if it stays empty */
     bool has_shape;    /* its arrays and objects are added to `shape` */
+    bool is_undecided; /* its table does not know yet whether it holds numbers or codes */
+    bool is_varied;    /* its objects differ in their fields, so it is JSON despite `nested_type` */
     char decimal_name[sizeof "DECIMAL(100, 100)"]; /* if the format has a precision */
     const char *name;
     const char *key;   /* JSON: the member's name, which may hold NULs */
@@ -74,7 +76,7 @@ struct reader_column {
 /* The SQL type of the column. */
 static inline const char *reader_column_type_name(const struct reader_column *c)
 {
-    if (c->nested_type && c->format.type == SDB_READER_JSON) return c->nested_type;
+    if (c->nested_type && c->format.type == SDB_READER_JSON && !c->is_varied) return c->nested_type;
     return c->format.precision ? c->decimal_name
                                : sdb_reader_type_name((sdb_reader_type)c->format.type);
 }

@@ -132,7 +132,7 @@ static bool is_usable_field_name(const struct shape_node *object, const char *na
 }
 
 /* Leaves *link NULL if the key cannot be a field. */
-static sdb_status add_shape_field(struct shape_walk *w, const struct shape_node *object,
+static sdb_status add_shape_field(struct shape_walk *w, struct shape_node *object,
                                   struct json key, struct shape_node **link)
 {
     const size_t room = (size_t)(key.to - key.from);
@@ -149,6 +149,7 @@ static sdb_status add_shape_field(struct shape_walk *w, const struct shape_node 
     TRY(add_shape_node(w, link));
     (*link)->name = name;
     (*link)->name_size = size;
+    object->field_count++;
     return SDB_OK;
 }
 
@@ -166,15 +167,18 @@ static INLINE sdb_status add_shape_value(struct shape_walk *w, struct shape_node
 }
 
 /* Objects mostly list their members in one order, so the search continues after the last match. */
-static sdb_status add_shape_members(struct shape_walk *w, struct shape_node *node, unsigned depth)
+static sdb_status add_shape_members(struct shape_walk *w, struct shape_node *node, unsigned depth,
+                                    bool is_first)
 {
     bool is_present[SHAPE_FIELDS_MAX] = {false};
     const uint8_t *const object = w->at;
     struct json_items items = {.is_object = true};
     struct shape_node **link = &node->children;
+    const unsigned known = node->field_count;
+    unsigned count = 0;
 
     for (unsigned at = 0; json_advance(&w->at, w->end, &items, &w->notes);
-         link = &(*link)->next, at++) {
+         link = &(*link)->next, at++, count++) {
         if (!*link || !json_key_equals(&items, &w->notes, (*link)->name, (*link)->name_size))
             for (link = &node->children, at = 0;
                  *link && !json_key_equals(&items, &w->notes, (*link)->name, (*link)->name_size);
@@ -188,12 +192,17 @@ static sdb_status add_shape_members(struct shape_walk *w, struct shape_node *nod
         is_present[at] = true;
         TRY(add_shape_value(w, *link, depth + 1));
     }
+    if (is_first || node->is_varied || (count == known && count == node->field_count))
+        return SDB_OK;
+    if (!w->arena) return SDB_END;
+    node->is_varied = w->has_grown = true;
     return SDB_OK;
 }
 
 static sdb_status add_shape_items(struct shape_walk *w, struct shape_node *node, unsigned depth)
 {
     const unsigned kind = *w->at == '{' ? SEEN_STRUCT : SEEN_LIST;
+    const bool is_first = !node->kinds;
     struct json_items items = {.is_object = false};
 
     TRY(note_kinds(w, node, kind));
@@ -202,7 +211,7 @@ static sdb_status add_shape_items(struct shape_walk *w, struct shape_node *node,
         w->at = sdb__json_nested_end(w->at, w->end, 0, &w->notes);
         return SDB_OK;
     }
-    if (kind == SEEN_STRUCT) return add_shape_members(w, node, depth);
+    if (kind == SEEN_STRUCT) return add_shape_members(w, node, depth, is_first);
     if (!node->children) TRY(add_shape_node(w, &node->children));
     while (json_advance(&w->at, w->end, &items, &w->notes))
         TRY(add_shape_value(w, node->children, depth + 1));
@@ -272,6 +281,16 @@ static bool has_mixed_node(const struct shape_node *node)
 }
 
 bool sdb__shape_is_mixed(const struct json_shape *shape) { return has_mixed_node(&shape->root); }
+
+static bool has_varied_node(const struct shape_node *node)
+{
+    if (!is_list_or_struct(node)) return false;
+    for (const struct shape_node *child = node->children; child; child = child->next)
+        if (has_varied_node(child)) return true;
+    return node->is_varied;
+}
+
+bool sdb__shape_varies(const struct json_shape *shape) { return has_varied_node(&shape->root); }
 
 static bool write_shape_type(struct text_writer *out, const struct shape_node *node)
 {

@@ -19,6 +19,8 @@ struct shape_node {
     size_t name_size;
     struct shape_node *children, *next; /* the element of a list, or the fields of a struct */
     unsigned kinds;
+    unsigned field_count;
+    bool is_varied; /* some of its objects lack a field that another has */
 };
 
 /* Zero it. Its nodes are in the arena that sdb__shape_add is given. */
@@ -36,6 +38,8 @@ SDB_MUST_USE sdb_status sdb__shape_add(struct json_shape *shape, struct arena *a
 /* The SQL type, such as STRUCT("a" INTEGER[]). *out_name is NULL if the values must stay JSON. */
 SDB_MUST_USE sdb_status sdb__shape_type(const struct json_shape *shape, struct arena *arena,
                                         const char **out_name);
+/* Whether a struct of that type has a field that some objects lack. */
+bool sdb__shape_varies(const struct json_shape *shape);
 /* Whether some member has values of different kinds, such as numbers and strings. */
 bool sdb__shape_is_mixed(const struct json_shape *shape);
 

@@ -143,6 +143,7 @@ static void set_wanted(sdb_reader *r, unsigned column)
     }
     c->format.keeps_integers = target && target->is_numeric && !c->is_requested;
     if (o->flags & SDB_IMPORT_TEXT) c->wanted = SDB_READER_TEXT;
+    c->is_undecided = target && target->is_undecided;
     c->has_shape = o->flags & SDB_IMPORT_NESTED &&
                    (c->wanted == TYPE_INFERRED || (target && target->is_nested));
     sdb__profile_reset(c, o);

@@ -330,7 +330,7 @@ static INLINE bool take_plain_number(struct reader_column *c, const struct text_
     struct number n;
 
     if (phase != PHASE_FINAL && (!c->profile.counts[CLASS_NUMBER] || c->profile.is_text ||
-                                 c->wanted == SDB_READER_BOOLEAN))
+                                 c->wanted == SDB_READER_BOOLEAN || c->is_undecided))
         return false;
     if (phase != PHASE_INFERRING && !is_integer && c->format.type != SDB_READER_REAL) return false;
     if ((cell->kind > CELL_QUOTED && cell->kind != CELL_NUMBER) || !cell->size ||
@@ -515,8 +515,12 @@ static sdb_status decide(sdb_reader *r, bool is_final, bool *out_has_changed)
     TRY(sdb__columns_check_types(r, true));
     TRY(sdb__columns_decide(r->columns, r->column_count, reader_options(r), separator, is_final,
                             out_has_changed));
-    for (unsigned i = 0; i < r->column_count; i++)
-        TRY(sdb__shape_type(&r->columns[i].shape, &r->names, &r->columns[i].nested_type));
+    for (unsigned i = 0; i < r->column_count; i++) {
+        struct reader_column *c = &r->columns[i];
+
+        TRY(sdb__shape_type(&c->shape, &r->names, &c->nested_type));
+        c->is_varied = c->nested_type && sdb__shape_varies(&c->shape);
+    }
     return list_shown(r);
 }
 

@@ -24,7 +24,8 @@ struct target_column {
     bool is_embedding; /* VECTOR(n) or the like: each cell is an array, bits or a blob in hex */
     bool refuses_blobs; /* it is STRICT, with a type other than BLOB and ANY */
     bool is_blob, is_json; /* as declared */
-    bool is_nested;        /* a list or struct */
+    bool is_nested;        /* a list or struct, or JSON that has such a shape */
+    bool is_undecided;     /* it was empty in the first file */
 };
 
 struct target {

@@ -12,11 +12,13 @@
 
 #include "engine/formats/tabular/file_list.h"
 #include "engine/formats/tabular/memory_copy.h"
+#include "engine/legacy/behaviors.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/exec/spill_policy.h"
 #include "sql-lite-frontend/files/import/file_source.h"
 #include "sql-lite-frontend/files/import/file_stamp.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/types/nested_value.h"
 #include "sql-lite-frontend/plan/cost.h"
 
@@ -143,17 +145,25 @@ static sdb_status find_nested_types(struct file_table *table)
         table->nested[i] = strict_of(STRICT_NONE);
         if (column->nested_type && column->format.type == SDB_READER_JSON)
             TRY(sdb__nested_type_parse(&table->arena, column->nested_type, &table->nested[i]));
+        if (table->nested[i].type && column->is_varied)
+            table->nested[i] = json_with_shape(table->nested[i]);
     }
     return SDB_OK;
 }
 
-static const char *declared_type_at(const struct file_table *table, unsigned number)
+static void add_declared_type(struct sql_text *text, const struct file_table *table,
+                              unsigned number)
 {
     const struct reader_column *column = &table->reader->columns[table->reader->shown[number]];
 
-    if (table->nested[number].type) return sdb__strict_base_name(table->nested[number]);
-    return reader_options(table->reader)->flags & SDB_IMPORT_NESTED
-               ? reader_import_type_name(column) : reader_column_type_name(column);
+    sdb__note_write(text, table->nested[number]);
+    if (table->nested[number].type)
+        sdb__text_add(text, sdb__strict_base_name(table->nested[number]));
+    else if (column->format.is_empty && reader_options(table->reader)->flags & SDB_IMPORT_NESTED &&
+             !legacy(table->instance->sql, LEGACY_EMPTY_COLUMNS_AS_TEXT))
+        sdb__text_add(text, UNDECIDED_NOTE " ANY");
+    else
+        sdb__text_add(text, reader_column_type_name(column));
 }
 
 static sdb_status declare(const struct file_table *table)
@@ -175,7 +185,7 @@ static sdb_status declare(const struct file_table *table)
         sdb__text_add(&text, i ? ", " : "CREATE TABLE x(");
         sdb__text_name(&text, sdb_reader_name(reader, i));
         sdb__text_add(&text, " ");
-        sdb__text_add(&text, declared_type_at(table, i));
+        add_declared_type(&text, table, i);
         if (reader->files && sdb__file_list_is_padded(reader->files, sdb_reader_name(reader, i)))
             sdb__text_add(&text, " COLLATE DECIMAL");
     }
@@ -313,7 +323,7 @@ static sdb_status next(void *cursor, struct method_batch *batch)
     sdb_status status = sdb__file_cursor_next(&scan->cursor, batch);
 
     for (unsigned i = 0; status == SDB_OK && i < scan->cursor.width; i++) {
-        if (!batch->columns[i] || !scan->table->nested[i].type) continue;
+        if (!batch->columns[i] || !strict_is_nested(scan->table->nested[i])) continue;
         for (unsigned row = 0; status == SDB_OK && row < batch->count; row++)
             status = sdb__file_nest(scan->table, i, batch->texts, &batch->columns[i][row]);
     }

@@ -20,11 +20,13 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/formats/tabular/import_config.h"
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/types/type_nested.h"
 
@@ -160,7 +162,8 @@ static const char **take_arguments(struct resolver *r, const struct source *sour
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "the first argument of %s() must be a file "
                         "name in single quotes, because the file determines its columns",
                         source->name);
-    if (r->p->is_standard) {
+    if (r->p->is_standard && (sdb__name_compare(source->name, "read_parquet") == 0 ||
+                              !legacy(r->schema->sql, LEGACY_JSON_AS_TEXT))) {
         args[count++] = "nested"; /* a later option overrides it */
         args[count++] = "true";
     }
@@ -333,6 +336,12 @@ struct table *sdb__file_resolve(struct resolver *r, struct source *source)
                 c->strict.flags = NESTED_OF_JSON;
         } else if (!sdb__strict_find(c->type, &c->strict)) {
             c->strict = strict_of(STRICT_BLOB); /* a vector or a geometry */
+        } else if ((c->strict.type == STRICT_JSON || c->strict.type == STRICT_ANY) &&
+                   r->p->status == SDB_OK) {
+            const struct token note =
+                sdb__column_note(declaration_of(sql, table), (unsigned)(c - table->columns));
+
+            r->p->status = sdb__note_apply(r->p->arena, note, &c->strict);
         }
     }
     if (!source->alias) source->alias = source->name;

@@ -146,7 +146,7 @@ static sdb_status read_column(void *self, int column, struct selection s,
 
     *out = column < 0 ? (struct vector){.type = VECTOR_INT, .ints = (const int64_t *)batch->lines}
                       : batch->vectors[column];
-    if (column < 0 || !scan->table->nested[column].type) return SDB_OK;
+    if (column < 0 || !strict_is_nested(scan->table->nested[column])) return SDB_OK;
     for (unsigned i = 0; i < s.count; i++) {
         struct value *v = &buffer->values[s.rows[i]];
 

@@ -12,12 +12,14 @@
 
 #include "engine/base/ascii.h"
 #include "engine/formats/tabular/memory_copy.h"
+#include "engine/legacy/behaviors.h"
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/api/text_export.h"
+#include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/strict.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/nested_value.h"
@@ -75,7 +77,7 @@ static bool is_nested_column(const struct table *table, const char *name)
 {
     const int number = table->columns ? sdb__table_column(table, name) : -1;
 
-    return number >= 0 && strict_is_nested(table->columns[number].strict);
+    return number >= 0 && strict_is_nested(type_or_shape(table->columns[number].strict));
 }
 
 static bool is_marked_column(const struct table *table, const char *name)
@@ -131,6 +133,7 @@ static sdb_status find_target(struct table_load *load)
     if (status == SDB_OK && !table) status = SDB_END;
     load->is_view = table && table->is_view;
     load->is_standard = table ? table->is_standard : load->sql->is_standard;
+    load->is_inferred = table && table->text && strstr(table->text, INFERRED_TYPES_COMMENT);
     is_strict = table && (table->strict || table->is_typed);
     load->uses_vectors = table ? table_has_engine(table)
                                : load->engine && sdb__engine_find(load->engine);
@@ -152,7 +155,7 @@ static sdb_status find_target(struct table_load *load)
         } else if (status == SDB_OK && table && is_nested_column(table, name)) {
             columns[load->target.count++] =
                 (struct target_column){name, SDB_READER_TEXT, .is_json = true, .is_nested = true};
-            load->may_alter |= load->is_standard && !load->copy;
+            load->may_alter |= load->is_standard && (!load->copy || load->is_inferred);
         } else {
             columns[load->target.count++] =
                 describe_column(name, type, is_strict || (table && is_marked_column(table, name)));
@@ -160,7 +163,12 @@ static sdb_status find_target(struct table_load *load)
     }
     sdb_stmt_free(stmt);
     load->target.columns = columns;
-    return status == SDB_END ? SDB_OK : status;
+    if (status != SDB_END) return status;
+    for (unsigned i = 0; columns && i < load->target.count; i++)
+        if (columns[i].type == TYPE_INFERRED || columns[i].type == SDB_READER_DECIMAL ||
+            columns[i].is_numeric)
+            TRY(sdb__load_mark_undecided(load, &columns[i]));
+    return SDB_OK;
 }
 
 /* Narrows the target to the columns that COPY lists. */
@@ -221,7 +229,10 @@ static sdb_status make_room(struct table_load *load, unsigned count)
     load->count = count;
     load->names = sdb__arena_alloc(&load->arena, (count + 1) * sizeof *load->names);
     load->types = sdb__arena_alloc(&load->arena, (count + 1) * sizeof *load->types);
-    return load->names && load->types ? SDB_OK : SDB_NOMEM;
+    load->columns = sdb__arena_alloc(&load->arena, (count + 1) * sizeof *load->columns);
+    if (!load->names || !load->types || !load->columns) return SDB_NOMEM;
+    memset(load->columns, 0, count * sizeof *load->columns);
+    return SDB_OK;
 }
 
 static void release_hooks(struct table_load *load)
@@ -232,6 +243,9 @@ static void release_hooks(struct table_load *load)
 
 static sdb_status prepare_table(struct table_load *load)
 {
+    for (unsigned i = 0; !load->target.count && i < load->count; i++)
+        if (strcmp(load->types[i], "ANY") == 0 && legacy(load->sql, LEGACY_EMPTY_COLUMNS_AS_TEXT))
+            load->types[i] = "TEXT";
     EACH_FEATURE(feature) {
         const struct import_hooks *hooks = (*feature)->import;
 
@@ -279,6 +293,7 @@ static sdb_status attempt(struct table_load *load)
                                     column->wanted != TYPE_INFERRED))
             TRY(sdb__nested_type_parse(&load->arena, column->nested_type, &nested));
         load->names[i] = column->name;
+        load->columns[i].is_varied = nested.type && column->is_varied;
         load->types[i] = nested.type ? sdb__strict_base_name(nested)
                                      : reader_import_type_name(column);
     }
@@ -386,18 +401,17 @@ static void add_parquet_call(const struct table_load *load, const char *const *s
     sdb__text_add(text, ")");
 }
 
-static sdb_status take_parquet_columns(struct table_load *load, const sdb_stmt *stmt,
-                                       const char ***out_sources)
+static sdb_status take_parquet_columns(struct table_load *load, const sdb_stmt *stmt)
 {
     load->is_positional = load->copy != NULL;
     TRY(make_room(load, sdb_stmt_columns(stmt)));
-    *out_sources = (const char **)sdb__arena_alloc(&load->arena, load->count * sizeof(char *));
-    if (!*out_sources) return SDB_NOMEM;
+    load->sources = (const char **)sdb__arena_alloc(&load->arena, load->count * sizeof(char *));
+    if (!load->sources) return SDB_NOMEM;
     for (unsigned i = 0; i < load->count; i++) {
         const char *name = sdb_stmt_name(stmt, i), *type = sdb_stmt_declared(stmt, i);
 
-        (*out_sources)[i] = sdb__string_keep(&load->arena, name, strlen(name));
-        if (!(*out_sources)[i]) return SDB_NOMEM;
+        load->sources[i] = sdb__string_keep(&load->arena, name, strlen(name));
+        if (!load->sources[i]) return SDB_NOMEM;
         if (load->copy && i < load->target.count) name = load->target.columns[i].name;
         if (!type) type = "ANY";
         load->names[i] = sdb__string_keep(&load->arena, name, strlen(name));
@@ -409,7 +423,6 @@ static sdb_status take_parquet_columns(struct table_load *load, const sdb_stmt *
 
 static sdb_status load_parquet(struct table_load *load)
 {
-    const char **sources = NULL;
     struct sql_text text;
     sdb_stmt *stmt = NULL;
     sdb_status status;
@@ -419,14 +432,14 @@ static sdb_status load_parquet(struct table_load *load)
     text = new_text(load, "SELECT * FROM ");
     add_parquet_call(load, NULL, &text);
     status = prepare(load, &text, &stmt);
-    if (status == SDB_OK) status = take_parquet_columns(load, stmt, &sources);
+    if (status == SDB_OK) status = take_parquet_columns(load, stmt);
     sdb_stmt_free(stmt);
     /* The leading name tells the caller that the input has failed, and not the database. */
     if (status == SDB_IO) return sdb__status_add(status, "%s", load->path);
     TRY(status);
     TRY(prepare_table(load));
     text = sdb__load_insert_text(load);
-    add_parquet_call(load, sources, &text);
+    add_parquet_call(load, load->sources, &text);
     TRY(sdb__load_run(load, &text));
     load->rows_read = load->rows_inserted = (uint64_t)sdb_sql_changes(load->sql);
     return SDB_OK;
@@ -450,7 +463,8 @@ static sdb_status load_file(struct table_load *load)
     load->may_alter = *flags & SDB_IMPORT_ADD_COLUMNS;
     TRY(find_target(load));
     *flags &= ~(unsigned)SDB_IMPORT_NESTED;
-    if (load->is_standard && !load->copy && !(*flags & SDB_IMPORT_NO_NESTED))
+    if (load->is_standard && (!load->copy || load->is_inferred) &&
+        !(*flags & SDB_IMPORT_NO_NESTED) && !legacy(load->sql, LEGACY_JSON_AS_TEXT))
         *flags |= SDB_IMPORT_NESTED;
     if (load->copy) TRY(apply_copy(load));
     if (load->engine && load->target.count)
@@ -458,6 +472,7 @@ static sdb_status load_file(struct table_load *load)
                     EXCERPT(load->table, strlen(load->table)));
     TRY(is_parquet(load) ? load_parquet(load) : load_text(load));
     if (load->hook_state) TRY(count_stored_rows(load));
+    TRY(sdb__load_separate_codes(load));
     if (load->count) report_missing_columns(load);
     if (load->is_view) load->rows_inserted = load->rows_read;
     if (load->rows_inserted < load->rows_read)

@@ -6,22 +6,46 @@
  * have further fields. So it is widened where that loses nothing. If a member has values of another
  * type, a declared type converts or refuses them, but an inferred one gives way. Columns are added
  * only on request, because an unknown name is more often a mistake.
+ *
+ * A struct would add nulls to objects that lack some of its fields. So once the fields vary, an
+ * inferred column is JSON, and the struct type is its shape (schema/column_note.h).
  */
 #include "engine/base/ascii.h"
+#include "engine/legacy/behaviors.h"
+#include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/nested.h"
-#include "sql-lite-frontend/files/import/member_merge.h"
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/schema/member_merge.h"
 #include "sql-lite-frontend/schema/strict.h"
+#include "sql-lite-frontend/method/instance.h"
 
-static bool loads_nested_type(const struct table_load *load)
+/* Whether a later file may need other types. A standard table would round those of Parquet. */
+static bool has_provisional_types(const struct table_load *load)
 {
     unsigned i = 0;
 
     while (i < load->count && !sdb__type_name_is_nested(load->types[i], true)) i++;
-    return i < load->count;
+    return i < load->count || (!load->reader && load->sql->is_standard);
+}
+
+/* Writes the type of a new column. */
+static void add_loaded_type(struct table_load *load, unsigned column, struct sql_text *text)
+{
+    const char *type = load->types[column];
+    struct strict shape;
+
+    if (strcmp(type, "ANY") == 0) sdb__text_add(text, UNDECIDED_NOTE " ");
+    if (load->columns[column].is_varied && text->status == SDB_OK &&
+        sdb__type_name_is_nested(type, true)) {
+        text->status = sdb__nested_type_parse(&load->arena, type, &shape);
+        if (text->status == SDB_OK) sdb__note_write(text, json_with_shape(shape));
+        type = "JSON";
+    }
+    sdb__text_add(text, type);
 }
 
 static sdb_status create_loaded_table(struct table_load *load)
@@ -32,12 +56,12 @@ static sdb_status create_loaded_table(struct table_load *load)
     sdb__text_add(&text, "CREATE TABLE ");
     sdb__text_add(&text, dialect_comment(is_standard));
     sdb__text_word(&text, load->table);
-    sdb__text_add(&text, loads_nested_type(load) ? "(" INFERRED_TYPES_COMMENT " " : "(");
+    sdb__text_add(&text, has_provisional_types(load) ? "(" INFERRED_TYPES_COMMENT " " : "(");
     for (unsigned i = 0; i < load->count; i++) {
         if (i) sdb__text_add(&text, ", ");
         sdb__text_word(&text, load->names[i]);
         sdb__text_add(&text, " ");
-        sdb__text_add(&text, load->types[i]);
+        add_loaded_type(load, i, &text);
     }
     sdb__text_add(&text, is_standard ? ")" : ") STRICT");
     if (load->engine) sdb__text_add(&text, is_standard ? " ENGINE = " : ", ENGINE = ");
@@ -83,22 +107,74 @@ static sdb_status match_columns(const struct table_load *load)
     return SDB_OK;
 }
 
-static sdb_status alter_loaded_table(struct table_load *load, unsigned column, bool is_new,
-                                     const char *type)
+sdb_status sdb__load_find_column(const struct table_load *load, const char *name,
+                                 struct table **out_table, int *out_number)
+{
+    const struct table *table;
+
+    TRY(sdb__schema_use(load->sql->schema, DATABASE_ANY, load->table, out_table));
+    table = *out_table;
+    *out_number = table && table->columns && !table->is_view && !table_is_virtual(table)
+                      ? sdb__table_column(table, name) : -1;
+    return SDB_OK;
+}
+
+/* Whether a column can get another type, which a materialized view or an engine may prevent. */
+static sdb_status may_rebuild(const struct table_load *load, const struct table *table, bool *out)
+{
+    sdb_status status = SDB_OK;
+
+    if (table->spec) ASIDE(status = sdb__method_allows(table, ALLOW_ALTER));
+    if (status == SDB_OK)
+        ASIDE(status = sdb__matviews_allow(load->sql->schema, table, NULL, "rebuild"));
+    *out = status == SDB_OK;
+    return status == SDB_NOMEM ? SDB_NOMEM : SDB_OK;
+}
+
+static struct sql_text start_alteration(const struct table_load *load, const char *verb,
+                                        unsigned column)
 {
     struct sql_text text = {.allocator = load->options.allocator};
 
-    sdb__text_add(&text, dialect_comment(load->is_standard));
-    sdb__text_add(&text, "ALTER TABLE ");
+    sdb__text_add(&text, load->is_standard ? DIALECT_STANDARD : DIALECT_SQLITE);
+    sdb__text_add(&text, " ALTER TABLE ");
     sdb__text_name(&text, load->table);
-    sdb__text_add(&text, is_new ? " ADD COLUMN " : " ALTER COLUMN ");
+    sdb__text_add(&text, verb);
     sdb__text_word(&text, load->names[column]);
-    sdb__text_add(&text, is_new ? " " : " TYPE ");
+    return text;
+}
+
+static sdb_status add_loaded_column(struct table_load *load, unsigned column, bool is_strict)
+{
+    const char *name = load->names[column], *type = load->types[column];
+    struct sql_text text = start_alteration(load, " ADD COLUMN ", column);
+
+    sdb__text_add(&text, " ");
+    if (is_strict || strcmp(type, "ANY") != 0) add_loaded_type(load, column, &text);
+    TRY(sdb__load_run(load, &text));
+    IMPORT_WARN(&load->options, "added the column %s as %.200s", EXCERPT(name, strlen(name)),
+                load->columns[column].is_varied ? "JSON" : type);
+    return SDB_OK;
+}
+
+static bool warns_of_types(const struct table_load *load)
+{
+    return !legacy(load->sql, LEGACY_FEWER_WARNINGS);
+}
+
+sdb_status sdb__load_alter(struct table_load *load, unsigned column, const char *note,
+                           const char *type)
+{
+    const char *name = load->names[column];
+    struct sql_text text = start_alteration(load, " ALTER COLUMN ", column);
+
+    sdb__text_add(&text, " TYPE ");
+    sdb__text_add(&text, note);
     sdb__text_add(&text, type);
     TRY(sdb__load_run(load, &text));
-    IMPORT_WARN(&load->options, "%s the column %s %s %.200s", is_new ? "added" : "widened",
-                EXCERPT(load->names[column], strlen(load->names[column])), is_new ? "as" : "to",
-                *type ? type : "ANY");
+    if (warns_of_types(load) && strcmp(type, "ANY") != 0)
+        IMPORT_WARN(&load->options, "widened the column %s to %.200s", EXCERPT(name, strlen(name)),
+                    type);
     return SDB_OK;
 }
 
@@ -173,9 +249,11 @@ static sdb_status find_rounded_value(const struct table_load *load, const char *
 {
     struct sql_text text = {.allocator = load->options.allocator};
 
-    sdb__text_add(&text, DIALECT_STANDARD " SELECT 1 FROM (SELECT ");
+    sdb__text_add(&text, DIALECT_STANDARD " SELECT 1 FROM (SELECT TRY_CAST(");
     sdb__text_name(&text, column);
-    sdb__text_add(&text, " AS v FROM ");
+    sdb__text_add(&text, " AS ");
+    sdb__text_add(&text, sdb__strict_base_name(own));
+    sdb__text_add(&text, ") AS v FROM ");
     sdb__text_name(&text, load->table);
     sdb__text_add(&text, ") WHERE v IS DISTINCT FROM TRY_CAST(TRY_CAST(v AS ");
     sdb__text_add(&text, sdb__strict_base_name(wide));
@@ -194,17 +272,22 @@ static bool keep_member_exact(struct nested_field *member, struct strict before)
 
 /* Changes a column from `own` to `wide`, with DECIMAL for REAL if a stored integer needs it. */
 static sdb_status alter_without_rounding(struct table_load *load, unsigned column,
-                                         struct strict own, struct strict *wide)
+                                         struct strict own, struct strict *wide, bool is_json)
 {
+    struct sql_text note = {.allocator = load->options.allocator};
     struct strict exact;
     sdb_status status = SDB_END;
+    const char *kept;
 
     TRY(sdb__members_merge(&load->arena, *wide, own, keep_member_exact, &exact));
     if (exact.nested != wide->nested)
         status = find_rounded_value(load, load->names[column], own, *wide);
     if (status == SDB_OK) *wide = exact;
     else if (status != SDB_END) return status;
-    return alter_loaded_table(load, column, false, sdb__strict_base_name(*wide));
+    if (!is_json) return sdb__load_alter(load, column, "", sdb__strict_base_name(*wide));
+    sdb__note_write(&note, json_with_shape(*wide));
+    TRY(sdb__text_keep(&note, &load->arena, &kept));
+    return sdb__load_alter(load, column, kept, "JSON");
 }
 
 static sdb_status warn_of_narrow_member(struct table_load *load, const char *name,
@@ -214,21 +297,27 @@ static sdb_status warn_of_narrow_member(struct table_load *load, const char *nam
     const sdb_status status = sdb__members_merge(&load->arena, own, other, keeps_values, &unused);
 
     if (status != SDB_END) return status;
-    if (!load->reader && sdb__type_may_round(other, own)) return SDB_OK; /* see warn_of_rounding */
+    if (!load->reader && sdb__type_may_round(other, own)) return SDB_OK; /* see avoid_rounding */
     IMPORT_WARN(&load->options, "values of column %s may be rounded, because it is %.200s and the "
                 "file has %.200s", EXCERPT(name, strlen(name)), sdb__strict_base_name(own),
                 sdb__strict_base_name(other));
     return SDB_OK;
 }
 
-static sdb_status widen_column(struct table_load *load, unsigned column, bool is_inferred,
-                               struct strict own, struct strict other)
+/* `declared` is a list, a struct or JSON with such a shape. */
+static sdb_status widen_column(struct table_load *load, unsigned column, struct strict declared,
+                               struct strict other, bool may_alter)
 {
     const sdb_reader *reader = load->reader;
+    const bool was_json = strict_has_shape(declared), is_inferred = load->is_inferred || was_json;
     const bool is_mixed =
         reader && sdb__shape_is_mixed(&reader->columns[reader->shown[column]].shape);
     const member_merge_fn merge = !is_inferred ? widen_member
                                   : is_mixed   ? widen_mixed_member : widen_inferred_member;
+    const struct strict own = type_or_shape(declared);
+    const bool varies = reader && own.type == other.type &&
+                        (load->columns[column].is_varied || sdb__fields_differ(own, other));
+    const bool is_json = was_json || (is_inferred && varies && may_alter);
     struct strict both = own;
     sdb_status status = SDB_OK;
 
@@ -237,68 +326,95 @@ static sdb_status widen_column(struct table_load *load, unsigned column, bool is
         status = sdb__members_merge(&load->arena, own, other, merge, &both);
     else if (is_inferred && (other.type || is_mixed))
         status = SDB_END;
-    if (status == SDB_END) return alter_loaded_table(load, column, false, "JSON");
+    if (status == SDB_END) return sdb__load_alter(load, column, "", "JSON");
     TRY(status);
-    if (both.nested != own.nested) TRY(alter_without_rounding(load, column, own, &both));
-    return own.type == other.type ? warn_of_narrow_member(load, load->names[column], both, other)
-                                  : SDB_OK;
+    if (both.nested != own.nested || is_json != was_json)
+        TRY(alter_without_rounding(load, column, own, &both, is_json));
+    return own.type == other.type && !is_json && warns_of_types(load)
+               ? warn_of_narrow_member(load, load->names[column], both, other) : SDB_OK;
 }
 
 static sdb_status fit_column(struct table_load *load, unsigned column)
 {
     const char *name = load->names[column], *declared = load->types[column];
+    const struct target_column *target = sdb__target_find(load->target, name, strlen(name));
     struct strict own, other = {0};
     struct table *table = NULL;
+    bool may_alter;
     int number;
 
-    TRY(sdb__schema_use(load->sql->schema, DATABASE_ANY, load->table, &table));
-    number = table && table->columns ? sdb__table_column(table, name) : -1;
+    TRY(sdb__load_find_column(load, name, &table, &number));
     if (!table || table->is_view) return SDB_OK;
-    if (!sdb__target_find(load->target, name, strlen(name)))
-        return alter_loaded_table(load, column, true,
-                                  table->strict || strcmp(declared, "ANY") != 0 ? declared : "");
+    if (!target)
+        return load->copy ? SDB_OK
+                          : add_loaded_column(load, column, table->strict || table->is_standard);
     if (number < 0) return SDB_OK;
     own = table->columns[number].strict;
     if (sdb__type_name_is_nested(declared, true))
         TRY(sdb__nested_type_parse(&load->arena, declared, &other));
-    if (own.type == STRICT_ANY && other.type)
+    if (own.type == STRICT_ANY && other.type && warns_of_types(load))
         IMPORT_WARN(&load->options, "column %s has no type, so it stores JSON text; ALTER TABLE "
                     "can give it the type %.200s", EXCERPT(name, strlen(name)), declared);
-    if (!strict_is_nested(own)) return SDB_OK;
-    return widen_column(load, column, strstr(table->text, INFERRED_TYPES_COMMENT) != NULL, own,
-                        other);
+    if (target->is_undecided) return sdb__load_decide_column(load, column);
+    if (!strict_is_nested(type_or_shape(own)) || (load->copy && !load->is_inferred)) return SDB_OK;
+    TRY(may_rebuild(load, table, &may_alter));
+    if (!may_alter && strict_has_shape(own)) return SDB_OK;
+    return widen_column(load, column, own, other, may_alter);
+}
+
+/* Returns SDB_END if every value that the Parquet file has for a column fits the type `own`. */
+static sdb_status find_unfit_value(const struct table_load *load, unsigned column, const char *own)
+{
+    struct sql_text text = {.allocator = load->options.allocator};
+
+    sdb__text_add(&text, DIALECT_STANDARD " SELECT 1 FROM (SELECT ");
+    sdb__text_name(&text, load->sources[column]);
+    sdb__text_add(&text, " AS v FROM read_parquet(");
+    sdb__text_quote(&text, load->path, '\'');
+    sdb__text_add(&text, ")) WHERE v IS DISTINCT FROM TRY_CAST(v AS ");
+    sdb__text_add(&text, own);
+    sdb__text_add(&text, ")");
+    return sdb__nested_run(load->sql, &text);
 }
 
 /* The column may have the type of an earlier file. Only Parquet declares that of its values. */
-static sdb_status warn_of_rounding(struct table_load *load, unsigned column)
+static sdb_status avoid_rounding(struct table_load *load, unsigned column)
 {
     const char *name = load->names[column], *declared = load->types[column];
     const struct column *target;
     struct table *table = NULL;
-    struct strict from;
+    struct strict from, own;
+    sdb_status status;
     int number;
 
-    TRY(sdb__schema_use(load->sql->schema, DATABASE_ANY, load->table, &table));
-    number = table && table->columns ? sdb__table_column(table, name) : -1;
+    TRY(sdb__load_find_column(load, name, &table, &number));
     target = number < 0 ? NULL : &table->columns[number];
     if (!target || target->policy != POLICY_ROUND) return SDB_OK;
+    own = target->strict;
     if (sdb__type_name_is_nested(declared, true))
         TRY(sdb__nested_type_parse(&load->arena, declared, &from));
     else if (!sdb__strict_find(declared, &from))
         return SDB_OK;
-    if (sdb__type_may_round(from, target->strict))
-        IMPORT_WARN(&load->options, "column %s is %.200s in the file, and is rounded to %.200s",
-                    EXCERPT(name, strlen(name)), declared, target->type);
-    return SDB_OK;
+    if (!sdb__type_may_round(from, own)) return SDB_OK;
+    if (!load->is_inferred || strict_is_nested(own)) {
+        if (!load->copy && warns_of_types(load))
+            IMPORT_WARN(&load->options, "column %s is %.200s in the file, and is rounded to %.200s",
+                        EXCERPT(name, strlen(name)), declared, target->type);
+        return SDB_OK;
+    }
+    status = find_unfit_value(load, column, target->type);
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    if (own.type == STRICT_DECIMAL || from.type == STRICT_DECIMAL) declared = "DECIMAL";
+    return sdb__load_alter(load, column, "", declared);
 }
 
 sdb_status sdb__load_define(struct table_load *load)
 {
     if (!load->target.count) return create_loaded_table(load);
     TRY(match_columns(load));
-    for (unsigned i = 0; !load->copy && i < load->count; i++) {
+    for (unsigned i = 0; i < load->count; i++) {
         TRY(fit_column(load, i));
-        if (!load->reader) TRY(warn_of_rounding(load, i));
+        if (!load->reader) TRY(avoid_rounding(load, i));
     }
     return SDB_OK;
 }

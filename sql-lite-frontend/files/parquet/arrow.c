@@ -372,8 +372,9 @@ static void take_strict(struct arrow_column *c, const struct fact *fact)
         [STRICT_BOOLEAN] = 'b', [STRICT_DATE] = 'D', [STRICT_TIMESTAMP] = 't',
         [STRICT_DECIMAL] = 'd', [STRICT_TIME] = 'T', [STRICT_TIMESTAMPTZ] = 't',
         [STRICT_INTERVAL] = 'i', [STRICT_LIST] = 'L', [STRICT_STRUCT] = 'S'};
-    const struct strict type = fact->strict;
+    const struct strict type = type_or_shape(fact->strict);
 
+    c->has_documents = strict_has_shape(fact->strict);
     sdb__type_hint_write(type, fact->type, c->type_hint);
     if (type.type == STRICT_UUID || type.type == STRICT_JSON) c->format = 'u';
     if (strict_is_vector(type)) c->format = 'z';

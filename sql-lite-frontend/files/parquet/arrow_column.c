@@ -28,6 +28,7 @@ void sdb__arrow_column_clear(struct arrow_column *c)
     sdb__mem_free(memory, c->bytes);
     if (c->texts.allocator) sdb__arena_done(&c->texts);
     for (unsigned i = 0; i < c->child_count; i++) sdb__arrow_column_clear(&c->children[i]);
+    kept.has_documents = c->has_documents;
     memcpy(kept.type_hint, c->type_hint, sizeof kept.type_hint);
     *c = kept;
 }
@@ -276,7 +277,7 @@ static sdb_status add_strict(struct arrow_column *c, struct value v, uint64_t ro
 /* ---- lists and structs -------------------------------------------------------------------- */
 
 static sdb_status add_to_child(struct arrow_column *c, unsigned number, struct json member,
-                               bool is_settled)
+                                      bool is_settled)
 {
     struct arrow_column *child = &c->children[number];
     struct value v;
@@ -315,6 +316,19 @@ static sdb_status add_nested(struct arrow_column *c, struct value v, uint64_t ro
     return SDB_OK;
 }
 
+static sdb_status add_shaped_document(struct arrow_column *c, struct value v, uint64_t row,
+                                      bool is_settled)
+{
+    struct arena arena = {.allocator = memory};
+    sdb_status status = sdb__nested_cast(&arena, strict_of(STRICT_JSON), c->strict, false, &v);
+
+    if (status == SDB_INVALID)
+        status = sdb__status_add(status, "column \"%s\" needs a cast to JSON", c->name);
+    if (status == SDB_OK) status = add_nested(c, v, row, is_settled);
+    sdb__arena_done(&arena);
+    return status;
+}
+
 /* ---- adding rows -------------------------------------------------------------------------- */
 
 sdb_status sdb__arrow_column_add(struct arrow_column *c, struct value v, uint64_t row,
@@ -323,6 +337,7 @@ sdb_status sdb__arrow_column_add(struct arrow_column *c, struct value v, uint64_
     static const char formats[] = {[VALUE_INT] = 'l', [VALUE_REAL] = 'g', [VALUE_TEXT] = 'u',
                                    [VALUE_BLOB] = 'z'};
 
+    if (c->has_documents) return add_shaped_document(c, v, row, is_settled);
     if (c->child_count) return add_nested(c, v, row, is_settled);
     if (v.type == VALUE_NULL) {
         if (has_bytes(c)) c->ends[row + 1] = (int32_t)c->size;

@@ -25,6 +25,7 @@ struct arrow_column {
     struct strict strict; /* if the values have one of sdb's own types */
     bool is_declared;     /* `format` comes from the column's declaration */
     bool has_nanos;
+    bool has_documents;   /* the values are JSON, and `strict` is their shape */
     bool is_duration;     /* intervals are handed over as microseconds */
     char *name;
     char type_hint[TYPE_HINT_SIZE];

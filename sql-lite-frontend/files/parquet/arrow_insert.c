@@ -4,13 +4,15 @@
 
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/dml/bulk_insert.h"
 #include "sql-lite-frontend/files/import/file_rows.h"
-#include "sql-lite-frontend/files/import/member_merge.h"
 #include "sql-lite-frontend/files/parquet/file_nested_type.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/schema/member_merge.h"
 #include "sql-lite-frontend/schema/strict.h"
 
 #define SAVEPOINT_NAME "sdb_arrow_insert"
@@ -64,6 +66,7 @@ static void warn_of_field(struct feeder *f, unsigned field, const char *problem)
 
     if (f->has_warned[field]) return;
     f->has_warned[field] = true;
+    if (legacy(f->sql, LEGACY_FEWER_WARNINGS)) return;
     sdb__file_route_notices(f->sql, &options);
     IMPORT_WARN(&options, "column %s %s", EXCERPT(name, strlen(name)), problem);
 }
@@ -128,7 +131,12 @@ static sdb_status fit_to_column(struct feeder *f, unsigned field, unsigned count
     if (target->policy == POLICY_ROUND && !f->has_warned[field] &&
         sdb__type_may_round(f->types[field], target->strict))
         TRY(find_rounded_value(f, field, target, rows, &is_rounded));
-    if (is_rounded) warn_of_field(f, field, "has a narrower type, so values are rounded");
+    if (!is_rounded) return SDB_OK;
+    if (!strict_is_nested(target->strict) && strstr(table->text, INFERRED_TYPES_COMMENT))
+        return FAIL(SDB_CONSTRAINT, "cannot store a value without rounding it to %s, the type of "
+                    "the first data; widen the column with ALTER TABLE, or round the values",
+                    target->type);
+    warn_of_field(f, field, "has a narrower type, so values are rounded");
     return SDB_OK;
 }
 
@@ -160,19 +168,22 @@ static sdb_status next_vectors(void *context, const struct vector **out_columns,
 static sdb_status create_table(sdb_sql *sql, struct feeder *f, const char *table, unsigned flags)
 {
     struct sql_text text = {.allocator = sql->allocator};
+    const bool is_standard = sql->is_standard && !legacy(sql, LEGACY_STRICT_ARROW_TABLES);
+    const char *empty =
+        legacy(sql, LEGACY_EMPTY_COLUMNS_AS_TEXT) ? "TEXT" : UNDECIDED_NOTE " ANY";
     const char *statement;
 
-    sdb__text_add(&text, dialect_comment(sql->is_standard));
+    sdb__text_add(&text, is_standard ? DIALECT_STANDARD " " : DIALECT_SQLITE " ");
     sdb__text_add(&text, "CREATE TABLE IF NOT EXISTS ");
     sdb__text_name(&text, table);
     for (unsigned i = 0; i < f->root.child_count; i++) {
-        sdb__text_add(&text, i ? ", " : "(");
-        sdb__arrow_declare(&text, &f->arena, &f->root.children[i],
+        sdb__text_add(&text, i ? ", " : is_standard ? "(" INFERRED_TYPES_COMMENT " " : "(");
+        sdb__arrow_declare(&text, &f->arena, &f->root.children[i], empty,
                            sql->is_standard ? &(struct strict){0} : NULL);
     }
-    sdb__text_add(&text, sql->is_standard ? ")" : ") STRICT");
+    sdb__text_add(&text, is_standard ? ")" : ") STRICT");
     if (flags & SDB_ARROW_CREATE_COLUMN)
-        sdb__text_add(&text, sql->is_standard ? " ENGINE = COLUMN" : ", ENGINE = COLUMN");
+        sdb__text_add(&text, is_standard ? " ENGINE = COLUMN" : ", ENGINE = COLUMN");
     TRY(sdb__text_keep(&text, &f->arena, &statement));
     return sdb_sql_exec_sqlite(sql, statement, NULL, NULL);
 }
@@ -245,6 +256,7 @@ sdb_status sdb_arrow_insert(sdb_sql *sql, const char *table, struct ArrowArraySt
         return FAIL(SDB_INVALID, "sdb_arrow_insert: unknown flags %#x", flags);
     sdb__parquet_env_init(&f.env, sql->allocator, sql->options.memory_bytes);
     f.env.value_max = sql->limits[SDB_LIMIT_VALUE_BYTES];
+    f.env.reports_corruption = legacy(sql, LEGACY_CORRUPT_PARQUET);
     f.arena.allocator = sql->allocator;
     json_writer_init(&f.reading.json, &f.env);
     f.reading.texts.allocator = &f.env.allocator;

@@ -79,7 +79,7 @@ sdb_status sdb__arrow_sql_type(struct arena *owner, const struct arrow_field *fi
 }
 
 void sdb__arrow_declare(struct sql_text *text, struct arena *owner, const struct arrow_field *field,
-                        struct strict *out_nested)
+                        const char *empty_type, struct strict *out_nested)
 {
     const struct parquet_type *flat = sdb__arrow_field_type(field);
     const struct arrow_field *values = field;
@@ -89,7 +89,7 @@ void sdb__arrow_declare(struct sql_text *text, struct arena *owner, const struct
     while (values->dictionary) values = values->dictionary;
     sdb__parquet_type_name(flat, buffer);
     if (values->layout == LAYOUT_NULL) {
-        type = "ANY"; /* as TEXT, it would turn later numbers into text */
+        type = empty_type;
     } else if (flat && sdb__type_hint_read(field->type_hint, flat, &(struct strict){0})) {
         type = field->type_hint;
     } else if (!flat && out_nested && text->status == SDB_OK) {

@@ -20,8 +20,9 @@ SDB_MUST_USE sdb_status sdb__arrow_sql_type(struct arena *owner, const struct ar
 /*
  * Adds the name and type of a field to a CREATE TABLE. If `out_nested` is not NULL, a list or
  * struct keeps its type where SQL has one, which is then also stored there. Otherwise it is TEXT.
+ * A field of the null type gets `empty_type`.
  */
 void sdb__arrow_declare(struct sql_text *text, struct arena *owner, const struct arrow_field *field,
-                        struct strict *out_nested);
+                        const char *empty_type, struct strict *out_nested);
 
 #endif

@@ -12,8 +12,8 @@
  * decimal or a date would then be compared as text, so such a column is refused when it is read.
  */
 #include "engine/base/status.h"
-#include "sql-lite-frontend/files/import/member_merge.h"
 #include "sql-lite-frontend/files/parquet/parquet_files.h"
+#include "sql-lite-frontend/schema/member_merge.h"
 #include "sql-lite-frontend/types/type_relation.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -153,6 +153,7 @@ sdb_status sdb__file_set_type_column(struct file_set *set, unsigned number, bool
     TRY(type_by_values(set, number, allows_mixed_types, true));
     if (column->type.type == STRICT_ANY)
         TRY(type_by_values(set, number, allows_mixed_types, false));
+    column->is_empty = !column->type.type;
     if (column->type.type == STRICT_ANY && !allows_mixed_types) find_conflict(set, number);
     for (struct set_file *f = set->files; f < set->files + set->file_count; f++) {
         const struct file_column where = file_column_at(f, number);

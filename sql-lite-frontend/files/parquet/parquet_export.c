@@ -165,7 +165,7 @@ static sdb_status describe_fields(struct exporter *e)
             if (strcmp(columns[k].name, columns[i].name) == 0)
                 return FAIL(SDB_INVALID, "columns %u and %u are both named \"%s\"; rename one with "
                             "AS", k + 1, i + 1, columns[i].name);
-        TRY(describe_leaves(e, &columns[i], e->stmt->columns[i].strict, NULL));
+        TRY(describe_leaves(e, &columns[i], type_or_shape(e->stmt->columns[i].strict), NULL));
     }
     e->writer.fields = (const void *)e->fields.data;
     return SDB_OK;

@@ -11,6 +11,7 @@
 #include "sql-lite-frontend/files/parquet/file_nested_type.h"
 #include "sql-lite-frontend/files/parquet/type_hint.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/strict.h"
 
 sdb_status sdb__file_set_blame(struct file_set *set, const char *path, sdb_status status)
@@ -19,7 +20,8 @@ sdb_status sdb__file_set_blame(struct file_set *set, const char *path, sdb_statu
     const size_t size = strlen(path), cut = size > PATH_SHOWN ? size - PATH_SHOWN : 0;
 
     if (status >= SDB_OK || status == SDB_CANCELLED || status == SDB_TIMEOUT) return status;
-    if (set->store && status != SDB_NOMEM && strstr(sdb_errmsg(), path)) return status;
+    if (set->store && status != SDB_NOMEM && strstr(sdb_errmsg(), path))
+        return sdb__parquet_env_explain(&set->env, status);
     return sdb__status_add(sdb__parquet_env_explain(&set->env, status), "%s%s", cut ? "..." : "",
                            path + cut);
 }
@@ -281,6 +283,7 @@ static const char *declared_type(const struct set_column *column,
     const struct strict type = column->type;
 
     if (column->model_type) return column->model_type;
+    if (column->is_empty && type.type == STRICT_ANY) return UNDECIDED_NOTE " ANY";
     if (!type.precision) return sdb__strict_base_name(type);
     sdb__parquet_type_name(&(struct parquet_type){.kind = KIND_DECIMAL, .precision = type.precision,
                                                   .scale = type.places}, buffer);

@@ -43,6 +43,7 @@ struct set_file {
 struct set_column {
     const char *name;
     struct strict type; /* STRICT_ANY: the files have no common type */
+    bool is_empty;          /* no file has a value for it */
     const char *model_type; /* a vector or geometry type on which the files agree, or NULL */
     bool is_partition;
     const struct set_file *conflict[2]; /* if it cannot be read, two files that show why */

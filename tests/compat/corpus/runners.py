@@ -131,7 +131,7 @@ def run_command(target: Target, step: Step, folder: Path) -> None:
     assert target.program, "the script needs the program sdb"
     words = shlex.split(step.text)[1:]
     is_shell = words[0] not in ("import", "export")
-    if target.compatibility and words[0] != "import":
+    if target.compatibility:
         words[not is_shell:not is_shell] = ["--compatibility", target.compatibility]
     done = run_process([str(target.program), *words], "", folder)
     if done.returncode not in (0, 1, 2):

@@ -13,6 +13,8 @@
 #include "engine/base/decimal.h"
 #include "engine/formats/tabular/row_reader.h"
 #include "engine/text/json.h"
+#include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/types/nested_value.h"
 #include "tests/files/import/scratch_file.h"
 
@@ -42,6 +44,24 @@ static int count_blocks(void *context, uint64_t done, uint64_t total)
     return ++*(unsigned *)context > 64;
 }
 
+/* Any text can be searched for a note, and the note of a shape gives that shape again. */
+static void check_note(struct arena *arena, const sdb_reader_value *v, struct strict shape)
+{
+    struct sql_text text = {.allocator = arena->allocator};
+    struct strict type = strict_of(STRICT_JSON);
+    const char *definition;
+
+    sdb__text_add(&text, "CREATE TABLE t(a DECIMAL(4, 1), b ");
+    sdb__note_write(&text, json_with_shape(shape));
+    sdb__text_add(&text, "JSON, c /* sdb:shape ");
+    sdb__text_add_bytes(&text, v->as.text, v->size);
+    MUST(sdb__text_keep(&text, arena, &definition) == SDB_OK);
+    MUST(sdb__note_apply(arena, sdb__column_note(definition, 1), &type) == SDB_OK);
+    MUST(type.nested == shape.nested);
+    for (unsigned i = 2; i < 4; i++)
+        MUST(sdb__note_apply(arena, sdb__column_note(definition, i), &type) == SDB_OK);
+}
+
 /* A value fits the shape that it has made, and converts to that shape's type. */
 static void check_shape(const sdb_reader_value *v)
 {
@@ -58,6 +78,7 @@ static void check_shape(const sdb_reader_value *v)
     if (name) {
         MUST(sdb__nested_type_parse(&arena, name, &type) == SDB_OK);
         MUST(sdb__nested_cast(&arena, strict_of(STRICT_JSON), type, false, &value) == SDB_OK);
+        check_note(&arena, v, type);
     }
     sdb__arena_done(&arena);
 }

@@ -100,11 +100,11 @@ cat >posts.jsonl <<'END'
 END
 echo '{"by":{"age":3,"pos":{"x":1.5}},"n":[0.5],"no":[{"k":true}]}' >more.jsonl
 types="SELECT string_agg(type, '; ') FROM pragma_table_info"
-inferred='TEXT[]; STRUCT(name TEXT, born DATE, pos STRUCT(x INTEGER)); INTEGER[]; ANY[]; JSON'
+inferred='TEXT[]; JSON; INTEGER[]; ANY[]; JSON'
 run "$sdb" -dialect standard s.sdb "import posts.jsonl --table i" "$types('i')" \
     "CREATE TABLE c AS FROM 'posts.jsonl'; $types('c'); SELECT count(*) FROM (FROM c EXCEPT FROM i)"
 is "$(echo "$out" | tail -n +2)" "$inferred; ANY; JSON
-$inferred; ; JSON
+$inferred; ANY; JSON
 0" "an import of JSON and CREATE TABLE AS give lists and structs"
 like "$err" '*column "mix" is JSON*' "and a warning if no type fits a list"
 run "$sdb" s.sdb "SELECT len(tags), tags[1], \"by\".born + 1, \"by\" ->> 'name', tags LIKE '%b%',

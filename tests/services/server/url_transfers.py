@@ -134,6 +134,12 @@ def standard() -> None:
         assert server.sql(totals) == [[6, 12, 1.0, 14]]
         sdb("import", *where, "-", "--table=posts", text='{"tags":[7]}\n')
         assert server.sql("SELECT count(*) FROM posts WHERE typeof(tags) = 'ANY[]'") == [[5]]
+        for row in '{"o":{"z":true}}', '{"o":{"w":1}}':
+            sdb("import", *where, "-", "--table=posts", text=f"{row}\n{row}\n")
+        assert server.sql("SELECT o, o.w FROM posts WHERE o.z LIMIT 1") == [['{"z":true}', None]]
+        for cell in "", "10115", "1.10", "SW1A":
+            sdb("import", *where, "-", "--table=codes", text=f"id,code\n1,{cell}\n")
+        assert server.sql("SELECT code FROM codes") == [[None], ["10115"], ["1.10"], ["SW1A"]]
         server.sql("CREATE TABLE wide(n BIGINT, s VARCHAR(9))")
         sdb("import", *where, "-", "--table=wide", text="n,s\n1,007\n")
         assert server.sql("FROM wide") == [[1, "007"]]

@@ -14,13 +14,17 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "tools/commands/server/remote_statement.h"
 #include "tools/commands/server/remote_transfer.h"
 #include "tools/common/import_options.h"
 #include "tools/common/tool_feature.h"
 
 #define MIRRORED_COLUMNS "\"columns on the server\""
+/* Of a row of pragma_table_info. The scratch database has one table. */
+#define NOTED_TYPE "column_note((SELECT sql FROM main.sqlite_schema LIMIT 1), cid) || type AS type"
 
 enum { CHUNK_BYTES = 512 * 1024, CHUNK_VALUES = 16000 };
 
@@ -32,13 +36,13 @@ struct table_upload {
     sdb_import_result result;
     bool is_scoped, is_view, is_committing;
     bool is_standard; /* the dialect of the server's table; unknown to a scoped token */
-    bool is_inferred; /* an import has chosen its list and struct types */
     bool would_merge; /* a series table without the option `duplicates` */
     bool is_missing[SDB_IMPORT_COLUMNS_MAX]; /* in the file, so the server's default applies */
     sdb_stmt *rows;                          /* of the scratch table */
     uint64_t sent_rows;
     char staging[40];              /* its name, once it may exist */
     struct bytebuf create;         /* the definition of a new table */
+    struct bytebuf existing;       /* that of the server's table; unknown to a scoped token */
     struct bytebuf values, params; /* of a chunk */
     struct bytebuf text;
     struct bytebuf held; /* the last request: texts and their parameters, each ending in NUL */
@@ -62,6 +66,22 @@ static sdb_status note_missing_column(sdb_call *call)
 
     if (column >= 0 && column < SDB_IMPORT_COLUMNS_MAX) upload->is_missing[column] = true;
     return SDB_OK;
+}
+
+/* column_note(definition, position) */
+static sdb_status return_column_note(sdb_call *call)
+{
+    const sdb_slice definition = sdb_arg_text(call, 0);
+    struct bytebuf text = {0};
+    struct token note;
+    sdb_status status;
+
+    bytebuf_add(&text, definition.data, definition.size);
+    note = sdb__column_note(bytebuf_text(&text), (unsigned)sdb_arg_int(call, 1));
+    sdb_give_text(call, note.text, note.size);
+    status = text.failed ? SDB_NOMEM : SDB_OK;
+    bytebuf_done(&text);
+    return status;
 }
 
 static int note_token_scope(void *is_scoped, sdb_stmt *row)
@@ -93,9 +113,9 @@ static sdb_status ask_about_table(struct table_upload *upload, const char *start
 /* Returns SDB_END if the server has no such table. */
 static sdb_status read_remote_traits(struct table_upload *upload, bool *out_is_strict)
 {
-    enum { TYPE = 2, WITHOUT_ROWID = 4, STRICT, MERGES, STANDARD, INFERRED }; /* after table_list */
+    enum { TYPE = 2, WITHOUT_ROWID = 4, STRICT, MERGES, STANDARD, SQL }; /* after table_list */
     sdb_client *client = upload->transfer->client;
-    sdb_slice type;
+    sdb_slice type, definition;
 
     TRY(ask_about_table(upload, upload->is_scoped
         ? "PRAGMA table_list("
@@ -103,15 +123,16 @@ static sdb_status read_remote_traits(struct table_upload *upload, bool *out_is_s
           "lower(sql) NOT LIKE '%)%engine%series%(%duplicates%=%' FROM sqlite_schema s WHERE "
           "s.name = pragma_table_list.name AND s.type = 'table'), (SELECT instr(sql, 'CREATE "
           "TABLE " DIALECT_STANDARD "') = 1 FROM sqlite_schema s WHERE s.name = "
-          "pragma_table_list.name AND s.type = 'table'), (SELECT instr(sql, '"
-          INFERRED_TYPES_COMMENT "') FROM sqlite_schema s WHERE s.name = pragma_table_list.name "
-          "AND s.type = 'table') FROM pragma_table_list("));
+          "pragma_table_list.name AND s.type = 'table'), (SELECT sql FROM sqlite_schema s "
+          "WHERE s.name = pragma_table_list.name AND s.type = 'table') FROM pragma_table_list("));
     TRY(sdb_client_next_row(client));
     type = sdb_client_column(client, TYPE).bytes;
     upload->is_view = type.size == strlen("view") && memcmp(type.data, "view", type.size) == 0;
     upload->would_merge = sdb_client_column(client, MERGES).integer;
     upload->is_standard = sdb_client_column(client, STANDARD).integer;
-    upload->is_inferred = sdb_client_column(client, INFERRED).integer;
+    definition = sdb_client_column(client, SQL).bytes;
+    bytebuf_add(&upload->existing, definition.data, definition.size);
+    if (upload->existing.failed) return SDB_NOMEM;
     *out_is_strict = sdb_client_column(client, STRICT).integer;
     if (upload->is_scoped && *out_is_strict && sdb_client_column(client, WITHOUT_ROWID).integer &&
         !(upload->options.flags & SDB_IMPORT_KEEP_GOING))
@@ -134,11 +155,40 @@ static sdb_status mirror_remote_dialect(struct table_upload *upload)
     return sdb_sql_exec(upload->transfer->sql, "PRAGMA dialect = standard", NULL, NULL);
 }
 
+/* Gives the scratch database those behaviors of the server that this release knows. */
+static sdb_status mirror_remote_behaviors(struct table_upload *upload)
+{
+    enum { NAME, ENABLED = 2 };
+    sdb_client *client = upload->transfer->client;
+    struct bytebuf *text = start_upload_sql(upload, "PRAGMA legacy_behaviors");
+    sdb_status status;
+
+    if (upload->is_scoped) return SDB_OK;
+    TRY(remote_send_sql(client, text, NULL));
+    start_upload_sql(upload, "PRAGMA compatibility = '0.4");
+    while ((status = sdb_client_next_row(client)) == SDB_OK) {
+        const sdb_slice name = sdb_client_column(client, NAME).bytes;
+
+        for (int i = 0; i < LEGACY_BEHAVIOR_COUNT; i++) {
+            const char *known = sdb__legacy_name((enum legacy_behavior)i);
+
+            if (sdb_client_column(client, ENABLED).integer && strlen(known) == name.size &&
+                memcmp(known, name.data, name.size) == 0)
+                bytebuf_add_format(text, ",%s", known);
+        }
+    }
+    if (status != SDB_END) return status;
+    bytebuf_add_byte(text, '\'');
+    return text->failed ? SDB_NOMEM : sdb_sql_exec(upload->transfer->sql, text->data, NULL, NULL);
+}
+
 /* If the server has no such table, the import creates it. */
 static sdb_status mirror_remote_columns(struct table_upload *upload)
 {
     const sdb_function function = {.size = sizeof function, .name = "missing_column", .args = 1,
                                    .each = note_missing_column, .context = upload};
+    const sdb_function note_function = {.size = sizeof note_function, .name = "column_note",
+                                        .args = 2, .each = return_column_note};
     sdb_client *client = upload->transfer->client;
     struct bytebuf *text = &upload->text;
     bool is_strict = false;
@@ -150,25 +200,29 @@ static sdb_status mirror_remote_columns(struct table_upload *upload)
     bytebuf_add_text(start_upload_sql(upload, "CREATE TABLE "),
                      dialect_comment(upload->is_standard));
     bytebuf_add_quoted_text(text, upload->name, '"');
-    if (upload->is_inferred) bytebuf_add_text(text, " " INFERRED_TYPES_COMMENT);
+    if (strstr(bytebuf_text(&upload->existing), INFERRED_TYPES_COMMENT))
+        bytebuf_add_text(text, " " INFERRED_TYPES_COMMENT);
     for (; (status = sdb_client_next_row(client)) == SDB_OK; count++) {
         const sdb_slice name = sdb_client_column(client, 1).bytes;
         const sdb_slice type = sdb_client_column(client, 2).bytes;
+        const struct token note = sdb__column_note(bytebuf_text(&upload->existing), count);
 
         bytebuf_add_byte(text, count ? ',' : '(');
         bytebuf_add_quoted(text, name.data, name.size, '"');
         bytebuf_add_byte(text, ' ');
+        bytebuf_add(text, note.text, note.size);
         if (type.size) bytebuf_add_quoted(text, type.data, type.size, '"');
         bytebuf_add_format(text, " DEFAULT (missing_column(%u))", count);
     }
     if (status != SDB_END) return status;
     if (!count) return SDB_OK;
     bytebuf_add_text(text, is_strict ? ") STRICT" : ")");
-    bytebuf_add_text(text, "; CREATE TEMP TABLE " MIRRORED_COLUMNS " AS SELECT name, type FROM "
-                           "pragma_table_info(");
+    bytebuf_add_text(text, "; CREATE TEMP TABLE " MIRRORED_COLUMNS " AS SELECT name, " NOTED_TYPE
+                           " FROM pragma_table_info(");
     bytebuf_add_quoted_text(text, upload->name, '\'');
     bytebuf_add_byte(text, ')');
     TRY(sdb_sql_define(upload->transfer->sql, &function));
+    TRY(sdb_sql_define(upload->transfer->sql, &note_function));
     return text->failed ? SDB_NOMEM : sdb_sql_exec(upload->transfer->sql, text->data, NULL, NULL);
 }
 
@@ -184,6 +238,7 @@ static sdb_status load_scratch_table(struct table_upload *upload)
 {
     const struct remote_transfer *transfer = upload->transfer;
 
+    TRY(mirror_remote_behaviors(upload));
     TRY(mirror_remote_columns(upload));
     EACH_TOOL_WITH(feature, load_table)
         TRY((*feature)->load_table(transfer->sql, import_path(transfer->file), upload->name,
@@ -302,7 +357,8 @@ static sdb_status hold_alterations(struct table_upload *upload)
     static const char changed[] =
         "SELECT format('ALTER TABLE \"%w\" %s COLUMN \"%w\" %s', ?1, iif(old.name IS NULL, 'ADD', "
         "'ALTER'), new.name, iif(old.name IS NULL, '', 'TYPE ') || new.type) "
-        "FROM pragma_table_info(?1) new LEFT JOIN " MIRRORED_COLUMNS " old USING (name) "
+        "FROM (SELECT cid, name, " NOTED_TYPE " FROM pragma_table_info(?1)) new "
+        "LEFT JOIN " MIRRORED_COLUMNS " old USING (name) "
         "WHERE old.type IS NOT new.type ORDER BY new.cid";
     sdb_stmt *stmt = NULL;
     sdb_status status =
@@ -435,6 +491,7 @@ int remote_import_table(struct remote_transfer *transfer)
     if (!done) import_table_report(transfer->args, &upload.result, tool_seconds() - begun);
     sdb_stmt_free(upload.rows);
     bytebuf_done(&upload.create);
+    bytebuf_done(&upload.existing);
     bytebuf_done(&upload.values);
     bytebuf_done(&upload.params);
     bytebuf_done(&upload.text);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* member_merge.c: see member_merge.h. */
-#include "sql-lite-frontend/files/import/member_merge.h"
+#include "sql-lite-frontend/schema/member_merge.h"
 
 #include "engine/base/status.h"
 
@@ -28,6 +28,21 @@ sdb_status sdb__members_merge(struct arena *owner, struct strict first, struct s
             return SDB_END;
     }
     return sdb__nested_type_make(owner, first.type, fields, count, out);
+}
+
+bool sdb__fields_differ(struct strict first, struct strict second)
+{
+    const struct nested_type *a, *b;
+
+    if (!strict_is_nested(first) || first.type != second.type) return false;
+    a = sdb__nested_type(first);
+    b = sdb__nested_type(second);
+    for (const struct nested_field *own = a->fields; own < a->fields + a->count; own++) {
+        const unsigned i = sdb__nested_field_find(b->fields, b->count, own->name);
+
+        if (i == b->count || sdb__fields_differ(own->type, b->fields[i].type)) return true;
+    }
+    return a->count != b->count;
 }
 
 bool sdb__type_may_round(struct strict from, struct strict to)

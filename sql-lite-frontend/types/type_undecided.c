@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* type_undecided.c: see type_undecided.h. A search for a constant still uses an index. */
+#include "sql-lite-frontend/types/type_undecided.h"
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/parse/extended.h"
+#include "sql-lite-frontend/schema/column_note.h"
+#include "sql-lite-frontend/types/type_param.h"
+
+/* What an import stores for a cell with this text, if that value has the same text again. */
+static sdb_status read_as_imported(const struct call *call, const struct value *const *args,
+                                   unsigned count, struct value *out)
+{
+    const struct value *cell = args[0];
+    struct value number, text;
+
+    (void)count;
+    *out = *cell;
+    if (cell->type != VALUE_TEXT) return SDB_OK;
+    if (sdb__spelled_type(cell) == STRICT_BOOLEAN) *out = value_int(cell->size == strlen("true"));
+    if (sdb__numeral_read(cell->data, cell->size, &number) != NUMERAL_WHOLE) return SDB_OK;
+    TRY(sdb__value_to_text(call->arena, &number, &text));
+    if (text.size == cell->size && memcmp(text.data, cell->data, text.size) == 0) *out = number;
+    return SDB_OK;
+}
+
+/* Whether it is a text literal or a bound text that an import would not store as text. */
+static bool spells_imported_value(const struct parse *p, const struct expr *x)
+{
+    return strict_is_number(strict_of(sdb__param_spelled_type(p, x)));
+}
+
+static void search_imported_values(struct parse *p, struct expr *in)
+{
+    static const struct function f = {.name = "as_imported", 1, 1, PURE, read_as_imported};
+    struct item *item = in->list.first;
+
+    for (size_t left = in->list.count; left-- && p->status == SDB_OK; item = item->next)
+        if (spells_imported_value(p, item->expr))
+            in->list = items_with(p, in->list,
+                                  sdb__expr_internal_call(p, &f, sdb__expr_clone(p, item->expr),
+                                                          strict_of(STRICT_ANY)));
+}
+
+static void compare_undecided_as_text(struct parse *p, struct expr **at)
+{
+    *at = sdb__expr_plain_cast(p, *at, AFFINITY_TEXT);
+    sdb__expr_set_type(p, *at, strict_of(STRICT_TEXT));
+}
+
+static void compare_undecided(struct parse *p, struct expr *x, struct expr **column,
+                              struct expr *other)
+{
+    const bool is_constant = other->kind == EXPR_VALUE || other->kind == EXPR_PARAM;
+
+    if (is_constant ? !spells_imported_value(p, other) : sdb__expr_type(other).type != STRICT_TEXT)
+        return;
+    if (x->op != OP_EQ || !is_constant) {
+        compare_undecided_as_text(p, column);
+        return;
+    }
+    *x = (struct expr){.kind = EXPR_IN, .left = *column, .list = items_of_one(p, other),
+                       .is_standard = x->is_standard, .at = x->at};
+    if (p->status == SDB_OK) search_imported_values(p, x);
+}
+
+void sdb__type_undecided(struct parse *p, struct expr *x)
+{
+    if (p->status != SDB_OK || !x->left) return;
+    if (x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_IS_NOT) {
+        if (strict_is_undecided(x->left->strict))
+            compare_undecided(p, x, &x->left, x->right);
+        else if (strict_is_undecided(x->right->strict))
+            compare_undecided(p, x, &x->right, x->left);
+    } else if (x->kind == EXPR_IN && strict_is_undecided(x->left->strict)) {
+        if (!x->select)
+            search_imported_values(p, x);
+        else if (x->select->column_count == 1 && x->select->columns->affinity == AFFINITY_TEXT)
+            compare_undecided_as_text(p, &x->left);
+    }
+}

@@ -1,0 +1,127 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# empty_columns.sh: later files choose the type of a column that was empty in the first one.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+cells() { # name, then the cells of the column v
+    name=$1
+    shift
+    { echo id,v; printf '1,%s\n' "$@"; } >"$name.csv"
+}
+
+cells empty ''
+cells mixed 10115 'SW1A 1AA'
+cells digits 10115 20095
+cells reals 9.5 10.5
+cells computed 0.30000000000000004
+cells prices 9.50 10.25
+cells versions 1.10 1.1
+cells zeros 007
+cells exponent 1e5
+cells long 123456789012345678901234
+cells zoned 2024-01-31T10:00:00+02:00
+cells dotted 1.2.10
+cells unclear '"1,234"'
+cells truth true
+values="SELECT group_concat(v, ' ') FROM t"
+type="SELECT type FROM pragma_table_info('t') WHERE name = 'v'"
+
+load() { # a new table from these files
+    rm -f t.sdb
+    "$sdb" t.sdb "PRAGMA dialect = $dialect" "${declared:-import empty.csv --table t}" >.out 2>&1
+    for name; do
+        if [ "$way" = copy ]; then "$sdb" t.sdb "COPY t FROM '$name.csv' (HEADER)"
+        else "$sdb" import t.sdb "$name.csv" --table t; fi >.out 2>&1 || cat .out
+    done
+}
+
+gives() { # expected, what, SQL...
+    expected=$1 what=$2
+    shift 2
+    run "$sdb" t.sdb "$@"
+    is "$(echo "$out$err" | tr '\n' ';')" "$expected;" "$dialect, $way: $what"
+}
+
+for setting in sqlite:import standard:copy; do
+    dialect=${setting%:*} way=${setting#*:} declared=
+    load mixed digits versions
+    gives 'TEXT;10115 SW1A 1AA 10115 20095 1.10 1.1' "text keeps later cells" "$type" "$values"
+    load reals
+    gives '10.5|20.0|1' "numbers stay numbers" \
+        "SELECT max(v), sum(v), count(*) FILTER (WHERE v > 10) FROM t"
+    load digits
+    gives '1;2;1;1;1' "text finds them" "SELECT count(*) FROM t WHERE v = '10115'" \
+        "SELECT count(*) FROM t WHERE v IN ('10115', '20095', '010115')" \
+        "SELECT count(*) FROM t WHERE v <> '10115'" \
+        "SELECT count(*) FROM t WHERE v BETWEEN '10000' AND '19999'" \
+        "CREATE TABLE area(code TEXT); INSERT INTO area VALUES ('20095'), ('010115');
+         SELECT count(*) FROM t JOIN area ON v = code"
+    gives '2' "also text that was inserted, and with an index" \
+        "CREATE INDEX i ON t(v); INSERT INTO t VALUES (2, '10115'), (3, 'x')" \
+        "SELECT count(*) FROM t INDEXED BY i WHERE v = '10115'"
+    load digits mixed
+    gives 'TEXT;2' "stored numbers become text" "$type" \
+        "SELECT max(n) FROM (SELECT count(*) AS n FROM t GROUP BY v)"
+    load reals prices long
+    gives 'DECIMAL;9.5 10.5 9.50 10.25 123456789012345678901234;3' "a decimal keeps its digits" \
+        "$type" "$values" "SELECT count(*) FROM t WHERE v > 10"
+    load computed prices
+    gives '0.30000000000000004 9.50 10.25' "and those of stored reals" "$values"
+    load prices zeros
+    gives 'TEXT;9.50 10.25 007' "and gives way to text" "$type" "$values"
+    for name in versions zeros exponent zoned dotted unclear; do
+        load $name
+        gives "TEXT;$(sed '1d; s/^1,//' "$name.csv" | xargs)" "$name are text" "$type" "$values"
+    done
+    load truth
+    gives '1' "true is found in both forms" "SELECT count(*) FROM t WHERE v = 'true' AND v = 1"
+
+    # Release 0.5.0 wrote no note.
+    declared="CREATE TABLE t(id INTEGER, v ANY) STRICT; INSERT INTO t VALUES (1, NULL)"
+    load versions
+    gives 'TEXT;1.10 1.1' "an older column without values" "$type" "$values"
+    declared="$declared, (2, 'SW1A'), (3, 5)"
+    load versions
+    gives 'ANY;SW1A 5 1.10 1.1' "one that began with text is not altered" "$type" "$values"
+    declared="CREATE TABLE t(id INTEGER, v ANY) STRICT; INSERT INTO t VALUES (1, 'x')"
+    load digits
+    gives 'ANY;30210' "a column that was never empty takes numbers" "$type" \
+        "SELECT sum(v) FROM t WHERE v < 99999"
+done
+
+dialect=sqlite way=import declared=
+load
+"$sdb" t.sdb "CREATE MATERIALIZED VIEW m AS SELECT v, count(*) AS n FROM t GROUP BY v"
+for name in mixed versions; do "$sdb" import t.sdb $name.csv --table t >.out 2>&1; done
+gives 'ANY;10115 SW1A 1AA 1.10 1.1' "a view keeps the type, but no digit is lost" "$type" "$values"
+
+load
+{ echo id,v; awk 'BEGIN { while (++n < 10500) print n ",7" }'; echo 0,007; } >late.csv
+"$sdb" import t.sdb late.csv --table t >.out 2>&1
+gives 'TEXT;007|7' "a code after the sample" "$type" "SELECT min(v), max(v) FROM t"
+
+echo '{"id":1,"v":1.10}' >padded.jsonl
+"$sdb" :memory: "COPY (SELECT 1 AS id, 1.10::DECIMAL(3, 2) AS v) TO 'padded.parquet'" \
+    "COPY (SELECT 1 AS id, '1.10' AS v) TO 'padded.xlsx'" >.out 2>&1
+for file in padded.*; do
+    load
+    "$sdb" import t.sdb "$file" --table t >.out 2>&1
+    gives 1.10 "$file" "$values"
+done
+
+"$sdb" -dialect standard :memory: "COPY (FROM 'empty.csv') TO 'empty.parquet'"
+for file in empty.csv empty.parquet; do
+    dialect=standard way=copy declared="CREATE TABLE t AS FROM '$file'"
+    load versions
+    gives '1.10 1.1' "a table from a query of $file" "$values"
+done
+
+for option in 0.4.0 empty_columns_as_text; do
+    rm -f t.sdb
+    for name in empty reals; do
+        "$sdb" import t.sdb $name.csv --table t --compatibility $option >.out 2>&1
+    done
+    gives 'TEXT;9.5;VARCHAR' "$option makes it TEXT" "$type" "SELECT max(v) FROM t" \
+        "PRAGMA compatibility = '$option'" "/* sdb:standard */ SELECT typeof(v) FROM 'empty.csv'"
+done
+done_testing
