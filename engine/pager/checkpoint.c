@@ -232,6 +232,7 @@ static sdb_status sync_pages(struct pager *p, struct io_queue *queue)
     uint64_t written = atomic_load(&p->written);
     uint64_t bytes = (written - atomic_exchange(&p->synced, written)) * p->at.page_size;
 
+    if (p->options.is_unpublished) return SDB_OK;
     return bytes > IO_BURST ? sdb__io_sync_paced(queue, p->options.file)
                             : sdb__io_sync(queue, p->options.file);
 }
@@ -258,6 +259,7 @@ static sdb_status write_slots(struct pager *p, struct io_queue *queue, unsigned 
 
     ASSERT_NOT_HELD(&p->map_lock);
     assert(slot != p->slot && next->sequence == p->superblock.sequence + 1); /* I3 */
+    if (p->options.is_unpublished) return SDB_OK;
     TRY(sdb__pager_check_file(p));
     atomic_store(&p->watch.next_sequence, next->sequence);
     status = sdb__superblock_write(queue, p->options.file, slot, next);
@@ -285,21 +287,44 @@ static sdb_status flip(struct pager *p, struct io_queue *queue, const struct sup
     return SDB_OK;
 }
 
-/* Writes both superblocks of a new file, and syncs them together with its pages. */
-static sdb_status write_first(struct pager *p, struct io_queue *queue,
-                              const struct superblock *first)
+static sdb_status write_both_slots(struct pager *p, struct io_queue *queue,
+                                   const struct superblock *superblock)
 {
     sdb_status status = SDB_OK;
 
     for (unsigned slot = 0; slot < SUPERBLOCK_SLOTS && status == SDB_OK; slot++)
-        status = sdb__superblock_write(queue, p->options.file, slot, first);
-    if (status != SDB_OK) return status == SDB_FULL ? status : SDB_IO;
+        status = sdb__superblock_write(queue, p->options.file, slot, superblock);
+    return status == SDB_OK || status == SDB_FULL ? status : SDB_IO;
+}
+
+/* Writes both superblocks of a new file, and syncs them together with its pages. */
+static sdb_status write_first(struct pager *p, struct io_queue *queue,
+                              const struct superblock *first)
+{
+    assert(!p->options.is_unpublished);
+    TRY(write_both_slots(p, queue, first));
     if (sync_pages(p, queue) != SDB_OK) return SDB_IO;
     set_superblock(p, first, p->slot ^ 1);
     (void)pthread_mutex_lock(&p->queue_lock);
     sdb__pack_rooms_done(&p->rooms); /* a small database needs them next when it is closed */
     (void)pthread_mutex_unlock(&p->queue_lock);
     return SDB_OK;
+}
+
+sdb_status sdb__pager_publish(struct pager *p)
+{
+    struct io_queue *queue;
+    sdb_status status;
+
+    if (!p->options.is_unpublished) return SDB_OK;
+    assert(!p->cutting && p->superblock.sequence && !p->superblock.log_id);
+    TRY(sdb__pool_queue_get(p, &queue));
+    p->options.is_unpublished = false;
+    status = sdb__io_sync_paced(queue, p->options.file);
+    if (status == SDB_OK) status = write_both_slots(p, queue, &p->superblock);
+    if (status == SDB_OK) status = sdb__io_sync(queue, p->options.file);
+    sdb__pool_queue_put(p, queue);
+    return status;
 }
 
 sdb_status sdb__pager_confirm(struct pager *p)

@@ -261,3 +261,23 @@ sdb_status sdb__dictionary_train(void *to, size_t capacity, const void *samples,
     *out_size = size;
     return size >= DICTIONARY_LEAST ? SDB_OK : SDB_END;
 }
+
+sdb_status sdb__dictionary_assemble(void *to, size_t capacity, const void *samples,
+                                    const size_t *sizes, unsigned count, size_t *out_size)
+{
+    enum { PIECE_BYTES = 256, STATISTICS_SAMPLES_MAX = 32 };
+    const size_t pieces = capacity / PIECE_BYTES;
+    size_t total = 0, size;
+
+    for (unsigned i = 0; i < count; i++) total += sizes[i];
+    if (!pieces || total < capacity) return SDB_END;
+    for (size_t i = 0; i < pieces; i++)
+        memcpy((uint8_t *)to + i * PIECE_BYTES, (const uint8_t *)samples + i * (total / pieces),
+               PIECE_BYTES);
+    size = ZDICT_finalizeDictionary(to, capacity, to, pieces * PIECE_BYTES, samples, sizes,
+                                    count < STATISTICS_SAMPLES_MAX ? count : STATISTICS_SAMPLES_MAX,
+                                    (ZDICT_params_t){0});
+    if (ZDICT_isError(size)) return SDB_END;
+    *out_size = size;
+    return size >= DICTIONARY_LEAST ? SDB_OK : SDB_END;
+}

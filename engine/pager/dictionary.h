@@ -84,5 +84,9 @@ void sdb__dictionary_free(const sdb_allocator *allocator, struct dictionary *dic
 SDB_MUST_USE sdb_status sdb__dictionary_train(void *to, size_t capacity, const void *samples,
                                               const size_t *sizes, unsigned count,
                                               size_t *out_size);
+/* The same, but it takes evenly spaced pieces instead of searching for the most common ones. */
+SDB_MUST_USE sdb_status sdb__dictionary_assemble(void *to, size_t capacity, const void *samples,
+                                                 const size_t *sizes, unsigned count,
+                                                 size_t *out_size);
 
 #endif

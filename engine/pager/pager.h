@@ -67,6 +67,8 @@ struct pager_options {
     bool readonly;
     /* The caller discards the file if the first checkpoint is interrupted: one sync is enough. */
     bool discards_partial_file;
+    /* The new file gets no superblock, and so needs no sync, before sdb__pager_publish. */
+    bool is_unpublished;
     /*
      * Judges a page that was read, so that those who use it need not doubt its structure: NULL, or
      * what is wrong with it. May be NULL.
@@ -109,6 +111,11 @@ SDB_MUST_USE sdb_status sdb__pager_open(const struct pager_options *options,
  * written. To be called before anything that an older superblock needs is changed.
  */
 SDB_MUST_USE sdb_status sdb__pager_confirm(struct pager *pager);
+/*
+ * Makes an unpublished file a durable database, as of its newest checkpoint. No other thread may
+ * use the pager. It does nothing to any other file.
+ */
+SDB_MUST_USE sdb_status sdb__pager_publish(struct pager *pager);
 /* The slot of the newest superblock. */
 unsigned sdb__pager_slot(const struct pager *pager);
 /* Frees the handle; writes nothing. NULL is allowed. */

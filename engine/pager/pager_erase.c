@@ -243,7 +243,9 @@ sdb_status sdb__pager_erase_free(struct pager *p)
     TRY(sdb__pool_queue_get(p, &queue));
     memory = sdb__mem_alloc(p->allocator, (size_t)ERASE_BLOCKS * SPACE_BLOCK);
     status = memory ? erase_due_blocks(p, queue, memory) : SDB_NOMEM;
-    if (status >= SDB_OK && sdb__io_sync(queue, p->options.file) != SDB_OK) status = SDB_IO;
+    if (status >= SDB_OK && !p->options.is_unpublished &&
+        sdb__io_sync(queue, p->options.file) != SDB_OK)
+        status = SDB_IO;
     sdb__mem_free(p->allocator, memory);
     sdb__pool_queue_put(p, queue);
     return status;

@@ -353,7 +353,7 @@ SDB_MUST_USE sdb_status sdb__db_new(const char *path, const sdb_options *options
                                     sdb_db **out_db);
 /*
  * Gives such a handle, which has a backend, a new file that continues from `first`. The file is no
- * database before its first checkpoint. With `is_memory`, its blocks spill as those of an overlay.
+ * database before a clean close. With `is_memory`, its blocks spill as those of an overlay.
  */
 SDB_MUST_USE sdb_status sdb__db_begin_unstored(sdb_db *db, const struct superblock *first);
 /* Reads the catalog of the checkpoint that the pager begins with. */

@@ -34,6 +34,11 @@ void sdb__dicts_done(sdb_db *db);
 SDB_MUST_USE sdb_status sdb__dict_keep(sdb_keyspace *keyspace, const void *bytes, size_t size,
                                        const struct dictionary **out);
 void sdb__dict_use(sdb_keyspace *keyspace, const struct dictionary *dictionary);
+/*
+ * sdb_keyspace_train with SDB_TRAIN_REWRITE, but it first tries a dictionary that is only pieces of
+ * pages, which takes a small part of the time.
+ */
+SDB_MUST_USE sdb_status sdb__keyspace_train_quickly(sdb_keyspace *keyspace, size_t bytes);
 /* How many a keyspace has. */
 unsigned sdb__dict_count(sdb_db *db, uint32_t keyspace);
 /* Ends those of a keyspace whose last page has gone. Under commit_lock. */

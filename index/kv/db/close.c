@@ -36,6 +36,7 @@ static sdb_status close_cleanly(sdb_db *db)
     if (wal) TRY(sdb__wal_discard(wal, db->wal_folder));
     TRY(sdb__erasure_end_close(db));
     TRY(sdb__pager_trim_file(db->pager));
+    TRY(sdb__pager_publish(db->pager));
     if (sdb_rados_is_url(db->path)) return SDB_OK; /* each small hole would cost a round trip */
     return db->options.flags & SDB_OPEN_KEEP_SPACE ? SDB_OK : sdb__pager_give_rest(db->pager);
 }

@@ -218,6 +218,7 @@ static sdb_status begin_database(sdb_db *db, const struct superblock *first, boo
     struct pager_options options = sdb__db_pager_options(db);
 
     options.discards_partial_file = has_marker; /* birth.h */
+    options.is_unpublished = !has_marker;
     TRY(sdb__pager_create(&options, first, &db->pager));
     db->catalog = (struct btree){.pager = db->pager, .id = CATALOG_TREE};
     db->changed = true;

@@ -10,8 +10,8 @@
  * backup like that of sdb_backup. If a purge commits, the source's log no longer applies to it, so
  * it gets a database id of its own.
  *
- * Invariants: I1 the source is only read. I2 the file is no database before it has every entry, and
- *   from then on it owes an erasure until that is complete. I3 a failure leaves no file.
+ * Invariants: I1 the source is only read. I2 the file has no superblock, and so is no database,
+ *   before it is complete and closed. I3 a failure leaves no file.
  * Costs: a scan of the source, a write of the copy, and COPY_CACHE_BYTES of memory.
  */
 #include "index/kv/extras/clean_copy.h"
@@ -25,6 +25,7 @@
 #include "engine/platform/tunable.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/catalog_change.h"
+#include "index/kv/core/dict.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/core/packing.h"
@@ -250,8 +251,7 @@ static sdb_status train_dictionaries(const struct clean_copy *c)
         if (!keyspace) continue;
         const size_t bytes = k->dictionary_bytes < DICTIONARY_LEAST ? DICTIONARY_LEAST
                                                                     : (size_t)k->dictionary_bytes;
-        const sdb_status status =
-            sdb_keyspace_train(keyspace, bytes, SDB_TRAIN_REWRITE, NULL, NULL, NULL);
+        const sdb_status status = sdb__keyspace_train_quickly(keyspace, bytes);
 
         if (status != SDB_NOTFOUND) TRY(status); /* none pays for the data that is left */
     }

@@ -49,6 +49,7 @@ struct training {
     unsigned sample_count;
     uint8_t *bytes;   /* the dictionary */
     size_t capacity, size;
+    bool is_quick;    /* sdb__keyspace_train_quickly */
     sdb_train_result result;
 };
 
@@ -161,21 +162,15 @@ static sdb_status try_out(struct training *t, const struct dictionary *dictionar
     return SDB_OK;
 }
 
-/* Makes the dictionary. SDB_NOTFOUND: none that pays. */
-static sdb_status train(struct training *t)
+/* Makes a dictionary of the samples, and tries it. SDB_NOTFOUND: it does not pay. */
+static sdb_status make_and_try(struct training *t, bool assembles)
 {
     struct dictionary *trial;
     uint64_t gain;
-    sdb_status status;
+    sdb_status status = (assembles ? sdb__dictionary_assemble : sdb__dictionary_train)(
+        t->bytes, t->capacity, t->samples, t->sizes, t->sample_count, &t->size);
 
-    TRY(take_pages(t));
-    if (t->page_count < PAGES_LEAST)
-        return FAIL(SDB_NOTFOUND,
-                    "keyspace \"%s\" has %zu pages: training a dictionary needs at least %u",
-                    t->keyspace->name, t->page_count, PAGES_LEAST);
-    TRY(make_samples(t));
-    status = sdb__dictionary_train(t->bytes, t->capacity, t->samples, t->sizes, t->sample_count,
-                                   &t->size);
+    t->result = (sdb_train_result){0};
     if (status == SDB_END)
         return FAIL(SDB_NOTFOUND, "the pages of keyspace \"%s\" have too little in common for a "
                     "dictionary of %zu bytes", t->keyspace->name, t->capacity);
@@ -195,6 +190,21 @@ static sdb_status train(struct training *t)
                 t->size, t->keyspace->name, (unsigned long long)t->result.tried_pages,
                 (unsigned long long)t->result.bytes_after,
                 (unsigned long long)t->result.bytes_before);
+}
+
+/* Makes the dictionary. SDB_NOTFOUND: none that pays. */
+static sdb_status train(struct training *t)
+{
+    sdb_status status;
+
+    TRY(take_pages(t));
+    if (t->page_count < PAGES_LEAST)
+        return FAIL(SDB_NOTFOUND,
+                    "keyspace \"%s\" has %zu pages: training a dictionary needs at least %u",
+                    t->keyspace->name, t->page_count, PAGES_LEAST);
+    TRY(make_samples(t));
+    status = t->is_quick ? make_and_try(t, true) : SDB_NOTFOUND;
+    return status == SDB_NOTFOUND ? make_and_try(t, false) : status;
 }
 
 /* Has all pages written anew. */
@@ -252,11 +262,11 @@ static sdb_status judge(sdb_keyspace *keyspace, size_t dictionary_bytes,
     return SDB_OK;
 }
 
-sdb_status sdb_keyspace_train(sdb_keyspace *keyspace, size_t dictionary_bytes, unsigned flags,
-                              sdb_progress_fn progress, void *context,
-                              sdb_train_result *out_result)
+static sdb_status train_keyspace(sdb_keyspace *keyspace, size_t dictionary_bytes, unsigned flags,
+                                 bool is_quick, sdb_progress_fn progress, void *context,
+                                 sdb_train_result *out_result)
 {
-    struct training t = {.keyspace = keyspace};
+    struct training t = {.keyspace = keyspace, .is_quick = is_quick};
     sdb_status status;
     size_t size;
 
@@ -281,4 +291,16 @@ sdb_status sdb_keyspace_train(sdb_keyspace *keyspace, size_t dictionary_bytes, u
     size = t.result.size = out_result->size;
     memcpy(out_result, &t.result, size < sizeof t.result ? size : sizeof t.result);
     return status;
+}
+
+sdb_status sdb_keyspace_train(sdb_keyspace *keyspace, size_t dictionary_bytes, unsigned flags,
+                              sdb_progress_fn progress, void *context,
+                              sdb_train_result *out_result)
+{
+    return train_keyspace(keyspace, dictionary_bytes, flags, false, progress, context, out_result);
+}
+
+sdb_status sdb__keyspace_train_quickly(sdb_keyspace *keyspace, size_t bytes)
+{
+    return train_keyspace(keyspace, bytes, SDB_TRAIN_REWRITE, true, NULL, NULL, NULL);
 }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "engine/pager/superblock.h"
 #include "index/kv/core/sharing.h"
 #include "tests/index/kv/admin/erasure_fixture.h"
 
@@ -283,6 +284,36 @@ START_TEST(a_failure_leaves_no_file_and_replaces_none)
 }
 END_TEST
 
+/* A crash during the copy leaves no superblock, so nothing has to be synced before its end. */
+static int expect_no_superblock(void *calls, uint64_t done, uint64_t total)
+{
+    FILE *file = fopen(target_path, "rb");
+
+    (void)done;
+    (void)total;
+    ck_assert_ptr_nonnull(file);
+    for (int i = 0, byte; i < 2 * SUPERBLOCK_SIZE && (byte = fgetc(file)) != EOF; i++)
+        ck_assert_int_eq(byte, 0);
+    ck_assert_int_eq(fclose(file), 0);
+    ++*(unsigned *)calls;
+    return 0;
+}
+
+START_TEST(a_copy_is_no_database_before_it_is_complete)
+{
+    sdb_db *db = open_database(false), *copy;
+    unsigned calls = 0;
+
+    put_documents(kv_keyspace(db, "k"), 1);
+    OK(sdb_backup_clean(db, target_path, expect_no_superblock, &calls));
+    ck_assert_uint_ge(calls, 2);
+    OK(sdb_open(target_path, &options, &copy));
+    kv_check_sound(copy);
+    OK(sdb_close(copy));
+    OK(sdb_close(db));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("clean copy");
@@ -296,6 +327,7 @@ int main(void)
     tcase_add_test(cases, a_dictionary_is_trained_on_what_is_left);
     tcase_add_loop_test(cases, the_snapshot_is_copied_past_the_cache, 0, FILLINGS);
     tcase_add_test(cases, a_failure_leaves_no_file_and_replaces_none);
+    tcase_add_test(cases, a_copy_is_no_database_before_it_is_complete);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
