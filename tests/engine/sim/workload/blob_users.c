@@ -314,6 +314,7 @@ static void *create_files(struct client *client)
     REQUIRE(run_sql(&c, "CREATE TABLE files(id INTEGER PRIMARY KEY, data BLOB, tag INT, note TEXT)"
                         "%s", keyspace_is_lsm("files") ? " ENGINE = LSM" : ""));
     REQUIRE(run_sql(&c, "CREATE INDEX files_tag ON files(tag)"));
+    if (sim_knob_if_set("inline_values", 1)) REQUIRE(run_sql(&c, "PRAGMA inline_values = 1"));
     connection_close(&c);
     return sim_allocate(sizeof(struct blob_model));
 }
