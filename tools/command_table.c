@@ -173,6 +173,7 @@ static const struct tool_option transfer_tool_options[] = {
     {"data-key", NULL, "also replace the data key, which rewrites the file", .commands = "rekey",
      .rank = 2},
     {"dry-run", NULL, "only list the tables that have an old format", .commands = "upgrade"},
+    {"explain", NULL, "describe each old format that is found", .commands = "upgrade"},
     {"dry-run", NULL, "only list the findings", .commands = "standardize"},
     {"accept-changes", NULL, "let definitions take their standard meaning",
      .commands = "standardize"},

@@ -15,6 +15,7 @@
 #include "engine/legacy/behaviors.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/ddl/alter_constraint.h"
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/ddl.h"
@@ -464,7 +465,7 @@ static sdb_status widen_rows(struct sdb_stmt *stmt, int database, const char *na
     if (table->has_failed_values || table->is_stale ||
         !column_may_fail(table, &table->columns[table->column_count - 1]))
         return status;
-    TRY(sdb__db_need_feature(sql->databases[database].db, FEATURE_SQL_3_54));
+    TRY(sdb__txn_need_feature(stmt->run.txns[database], FEATURE_SQL_3_54));
     TRY(sdb__schema_mark(sql->databases[database].db, stmt->run.txns[database], sql->schema,
                          database, table->id, TABLE_HAS_FAILED_VALUES));
     TRY(sdb__session_schema(sql, stmt->run.txns));

@@ -9,6 +9,7 @@
 #include "engine/text/embedding.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/format_level.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
@@ -85,18 +86,17 @@ static void add_standard_type(const struct sdb_sql *sql, struct sql_text *text,
 
 /*
  * The statement declares no types, so the derived ones should not refuse later rows. They do, as in
- * release 0.3.0, while a reader of the database lacks the option. Asking first would be a race.
+ * release 0.3.0, while a reader of the database lacks the option.
  */
-static sdb_status choose_typed_options(const struct sdb_sql *sql, sdb_db *db,
+static sdb_status choose_typed_options(const struct sdb_sql *sql, sdb_txn *txn,
                                        const char **out_options)
 {
-    sdb_status status;
+    bool is_granted = false;
 
-    *out_options = " TYPED";
-    if (legacy(sql, LEGACY_CTAS_CHECKED)) return SDB_OK;
-    status = sdb__db_need_feature(db, FEATURE_UNCHECKED_TABLES);
-    if (status == SDB_OK) *out_options = " TYPED, UNCHECKED";
-    return status == SDB_INVALID ? SDB_OK : status;
+    if (!legacy(sql, LEGACY_CTAS_CHECKED))
+        TRY(sdb__txn_try_feature(txn, FEATURE_UNCHECKED_TABLES, &is_granted));
+    *out_options = is_granted ? " TYPED, UNCHECKED" : " TYPED";
+    return SDB_OK;
 }
 
 static bool has_inferred_column(const struct select *s)
@@ -108,7 +108,7 @@ static bool has_inferred_column(const struct select *s)
     return false;
 }
 
-sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_db *db, const char *name,
+sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_txn *txn, const char *name,
                                const struct select *s, const char **out)
 {
     const struct definition *definition = stmt->parse.statement->definition;
@@ -125,7 +125,7 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_db *db, const char *na
                                        &(struct strict){0}));
     for (unsigned i = 0; i < s->column_count; i++) length += length_of(s->columns[i].name) + 5;
     for (unsigned i = 0; i < s->column_count; i++) is_typed |= strict_is_own(s->columns[i].strict);
-    if (is_typed && !definition->is_standard) TRY(choose_typed_options(stmt->sql, db, &options));
+    if (is_typed && !definition->is_standard) TRY(choose_typed_options(stmt->sql, txn, &options));
     fits = length < 50;
     sdb__text_add(&text, "CREATE TABLE ");
     sdb__text_add(&text, dialect_comment(definition->is_standard));

@@ -9,7 +9,7 @@
  * Writes the CREATE TABLE text for the columns of a resolved select. It is SQLite's, unless a
  * column has one of sdb's own types, which only a STRICT table keeps. The table is for `db`.
  */
-SDB_MUST_USE sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_db *db, const char *name,
+SDB_MUST_USE sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_txn *txn, const char *name,
                                             const struct select *s, const char **out);
 
 #endif

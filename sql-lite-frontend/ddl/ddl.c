@@ -16,6 +16,7 @@
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/ddl/ddl.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/ddl/method_ddl.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/exec/nested.h"
@@ -257,7 +258,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
         r.at.queries = 1; /* its columns are called as those of a query in FROM */
         sdb__resolve_select(&r, first.statement->definition->select, NULL, NULL);
         TRY(first.status);
-        TRY(sdb__create_as_text(stmt, stmt->sql->databases[d->database].db, d->name,
+        TRY(sdb__create_as_text(stmt, stmt->run.txns[d->database], d->name,
                                 first.statement->definition->select, &text));
     } else {
         TRY(sdb__ddl_text(&stmt->parse, &text));
@@ -275,7 +276,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     TRY(sdb__migrate_new_key(stmt->sql, d->database, table, NULL, &keys_text));
     TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine, keys_text));
     if (counts_key(table))
-        TRY(sdb__db_need_feature(stmt->sql->databases[d->database].db, FEATURE_SQL_KEYS));
+        TRY(sdb__txn_need_feature(stmt->run.txns[d->database], FEATURE_SQL_KEYS));
     for (const struct index *i = table->indexes; i; i = i->next) {
         TRY(sdb__migrate_new_key(stmt->sql, d->database, table, i, &keys_text));
         TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine,

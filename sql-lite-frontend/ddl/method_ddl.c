@@ -2,6 +2,7 @@
 /* method_ddl.c: what access methods do for CREATE, DROP, RENAME and integrity checks. */
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/method_ddl.h"
@@ -96,9 +97,10 @@ sdb_status sdb__method_create(struct sdb_stmt *stmt, const struct definition *d,
         return FAIL(SDB_INVALID, "no such module: %s%s", d->method->name,
                     sdb__feature_hint(d->method->name));
     TRY(sdb__database_may_write(database));
-    TRY(sdb__db_need_feature(database->db, FEATURE_SQL_METHODS));
+    TRY(sdb__txn_need_feature(stmt->run.txns[d->database], FEATURE_SQL_METHODS));
     /* Release 0.2.0 would take it for a bare definition, and copy it without its rows. */
-    if (method->upgrade_advice) TRY(sdb__db_need_feature(database->db, FEATURE_SQL_TYPES));
+    if (method->upgrade_advice)
+        TRY(sdb__txn_need_feature(stmt->run.txns[d->database], FEATURE_SQL_TYPES));
     TRY(sdb__ddl_put_entry(stmt, d, table));
     return sdb__method_open_new(stmt, d, method);
 }
@@ -242,7 +244,7 @@ sdb_status sdb__method_check(struct run *run, const struct table *table)
 
 sdb_status sdb__engine_create(struct sdb_stmt *stmt, const struct definition *d)
 {
-    TRY(sdb__db_need_feature(stmt->sql->databases[d->database].db, FEATURE_SQL_ENGINES));
+    TRY(sdb__txn_need_feature(stmt->run.txns[d->database], FEATURE_SQL_ENGINES));
     return sdb__method_open_new(stmt, d, sdb__engine_find(d->method->name));
 }
 

@@ -11,6 +11,7 @@
 #include "engine/pager/superblock.h"
 #include "engine/text/warning_list.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/dml/matview_index.h"
@@ -248,7 +249,8 @@ sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view)
     TRY(fill_in_host(stmt, &stmt->run, view));
     if (is_new && dump_is_loading(stmt->sql) && matview_refuses_wrong_results(stmt->sql))
         TRY(warn_of_wrong_results(stmt, view));
-    return is_new ? sdb__db_need_feature(database->db, FEATURE_SQL_STANDARD) : SDB_OK;
+    return is_new ? sdb__txn_need_feature(table_txn(&stmt->run, view), FEATURE_SQL_STANDARD)
+                  : SDB_OK;
 }
 
 static sdb_status fill_index(sdb_stmt *host, const struct index *index)

@@ -3,9 +3,11 @@
  * chunk_keyspace.c: which rows may have chunks, and the life of a table's chunk keyspace.
  *
  * The keyspace is created by a commit of its own when the table gets its first large value. No
- * schema entry names it, so that changes no schema and conflicts with no writer. If that value is
- * rolled back, the keyspace stays, empty. It is created only after the feature bit is durable, so
- * its existence says that chunks are allowed in the file.
+ * schema entry names it, so that changes no schema and conflicts with no writer. Each writer of a
+ * chunk requests the feature bit, which its commit stores.
+ *
+ * If that value is rolled back, the keyspace stays, empty. Release 0.5.0 takes its existence for a
+ * sign of the bit, so it is dropped again if the file lacks that and nothing else is writing.
  */
 #include <assert.h>
 #include <string.h>
@@ -15,6 +17,9 @@
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/keyspace_hold.h"
+#include "index/kv/core/txn_features.h"
+#include "index/kv/core/txn_hook.h"
+#include "index/kv/db/content_features.h"
 #include "sql-lite-frontend/schema/chunks.h"
 
 void sdb__chunk_keyspace_name(const sdb_keyspace *rows, char out[SDB_KEYSPACE_NAME_MAX + 1])
@@ -60,16 +65,64 @@ static sdb_status read_inline_setting(sdb_txn *txn, bool *out_is_on)
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
-/* Leaves row->chunks NULL while a member or replica of the database could not read chunks. */
+/* A chunk keyspace that was created before the file had the feature bit. */
+struct early_keyspace {
+    struct txn_hook hook; /* stays first */
+    sdb_db *db;
+    char name[SDB_KEYSPACE_NAME_MAX + 1];
+};
+
+/* A commit of chunks stores the bit first, and conflicts with the drop if it follows the check. */
+static sdb_status drop_unless_used(sdb_db *db, const char *name)
+{
+    sdb_keyspace *chunks;
+    uint32_t features;
+    sdb_status status;
+    sdb_txn *reader;
+
+    TRY(sdb_txn_begin(db, SDB_TXN_READ, &reader));
+    chunks = sdb__keyspace_find_seen(reader, name);
+    status = sdb__db_content_features(db, &features);
+    if (status == SDB_OK && chunks && !(features & FEATURE_SQL_CHUNKS))
+        status = sdb__keyspace_drop_unchanged(chunks, sdb__txn_sight(reader), SDB_DURABILITY_NONE);
+    sdb_txn_abort(reader);
+    return status;
+}
+
+static sdb_status notify_early_keyspace(struct txn_hook *hook, enum txn_hook_event event)
+{
+    struct early_keyspace *early = (struct early_keyspace *)hook;
+    sdb_db *db = early->db;
+
+    if (event != TXN_COMMITTED && event != TXN_ABORTED) return SDB_OK;
+    /* The drop would make another writer conflict. If it fails, the keyspace stays empty. */
+    if (sdb__db_has_no_other_writer(db)) ASIDE(drop_unless_used(db, early->name));
+    sdb__mem_free(sdb__db_allocator(db), early);
+    return SDB_OK;
+}
+
+/* Has the transaction's end look at the table's chunk keyspace, once for each table. */
+static sdb_status watch_early_keyspace(const struct chunked_row *row)
+{
+    const sdb_keyspace *rows = row->table->keyspace;
+    sdb_db *db = sdb__keyspace_db(rows);
+    struct early_keyspace *early;
+
+    if (sdb__txn_hook_find(row->txn, row->chunks)) return SDB_OK;
+    early = sdb__mem_alloc(sdb__db_allocator(db), sizeof *early);
+    if (!early) return SDB_NOMEM;
+    *early = (struct early_keyspace){.hook = {row->chunks, notify_early_keyspace, NULL}, .db = db};
+    sdb__chunk_keyspace_name(rows, early->name);
+    sdb__txn_hook_add(row->txn, &early->hook);
+    return SDB_OK;
+}
+
 static sdb_status create_chunk_keyspace(struct chunked_row *row)
 {
     sdb_db *db = sdb__keyspace_db(row->table->keyspace);
     char name[SDB_KEYSPACE_NAME_MAX + 1];
     sdb_status status;
-    bool is_granted;
 
-    TRY(sdb__db_try_feature(db, FEATURE_SQL_CHUNKS, &is_granted));
-    if (!is_granted) return SDB_OK;
     sdb__chunk_keyspace_name(row->table->keyspace, name);
     /* No sync: commits survive in order, so the commit of the first chunk makes it durable. */
     status = sdb__keyspace_make_held(db, name, NULL, SDB_DURABILITY_NONE, &row->chunks);
@@ -88,9 +141,11 @@ sdb_status sdb__chunks_prepare(struct chunked_row *row, bool *out_is_allowed)
     *out_is_allowed = false;
     TRY(read_inline_setting(row->txn, &is_inline));
     if (is_inline || !may_have_chunks(row)) return SDB_OK;
+    TRY(sdb__txn_try_feature(row->txn, FEATURE_SQL_CHUNKS, out_is_allowed));
+    if (!*out_is_allowed) return SDB_OK; /* a member or replica could not read chunks */
     if (!row->chunks) row->chunks = sdb__chunk_keyspace(row->txn, row->table->keyspace);
     if (!row->chunks) TRY(create_chunk_keyspace(row));
-    *out_is_allowed = row->chunks != NULL;
+    if (sdb__txn_pending_features(row->txn) & FEATURE_SQL_CHUNKS) TRY(watch_early_keyspace(row));
     return SDB_OK;
 }
 

@@ -94,8 +94,12 @@ static sdb_status put_chunk(const struct chunked_row *row, uint16_t slot, uint32
                             sdb_slice chunk)
 {
     struct key_bytes key;
+    const sdb_status status =
+        sdb_put(row->txn, row->chunks, chunk_key_make(row, slot, number, &key), chunk);
 
-    return sdb_put(row->txn, row->chunks, chunk_key_make(row, slot, number, &key), chunk);
+    /* An empty chunk keyspace can be dropped under a writer (chunk_keyspace.c). */
+    return status == SDB_NOTFOUND ? sdb__status_add(SDB_CONFLICT, "retry this transaction")
+                                  : status;
 }
 
 /* How many of `size` bytes from `offset` on lie in one chunk. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* schema.c: the entries of the schema, read and written. define.c makes tables of their texts. */
 #include "engine/sync/stack.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/legacy/schema/entry_semantics.h"
 #include "sql-lite-frontend/legacy/schema/old_time_keys.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
@@ -44,18 +45,17 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
     const int builtins = sdb__semantics_calls_new_name(entry) & ~made->needs_program;
     const char *const fields[FIELD_SEMANTICS] = {entry->kind, entry->name, entry->table,
                                                  entry->keyspace, entry->text};
-    bool is_marked;
     int version = made->semantics;
     unsigned count = FIELDS;
     struct value values[FIELDS];
     struct buffer record = {0};
     sdb_keyspace *keyspace;
-    uint32_t room;
+    uint32_t room, features;
     sdb_status status;
 
     if (state != INDEX_STALE) TRY(sdb__semantics_stored(db, txn, entry, true, &version));
     if (made->index && made->index->table->is_view) version = SEMANTICS_MODIFIERS; /* for its bit */
-    is_marked = state == INDEX_DUPLICATES || version || builtins;
+    const bool is_marked = state == INDEX_DUPLICATES || version || builtins;
     for (int i = 0; i < FIELD_SEMANTICS; i++)
         values[i] = fields[i] ? value_text(fields[i], strlen(fields[i])) : value_null();
     values[FIELD_SEMANTICS] =
@@ -68,8 +68,9 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
     if (!entry->has_time_mark) count = FIELD_TIME_KEYS;
     if (!entry->has_time_mark && !values[FIELD_NOCASE].i)
         count = builtins ? FIELD_NOCASE : is_marked ? FIELD_BUILTINS : FIELD_SEMANTICS;
-    TRY(sdb__schema_need_syntax(db, entry, builtins));
-    if (is_marked) TRY(sdb__schema_need_semantics(db, version));
+    features = is_marked ? sdb__schema_semantics_features(version) : 0;
+    TRY(sdb__schema_syntax_features(entry, builtins, &features));
+    TRY(sdb__txn_need_feature(txn, features));
     TRY(open_keyspace(db, 0, &keyspace));
     status = sdb__record_put(&sdb__mem_default, &record, values, count);
     if (status == SDB_OK)
@@ -183,26 +184,25 @@ sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena
     return keep_entry(arena, fields, out);
 }
 
-sdb_status sdb__schema_need_features(sdb_db *db, const char *keyspace, sdb_slice key,
-                                     sdb_slice value)
+sdb_status sdb__schema_record_features(sdb_db *db, const char *keyspace, sdb_slice key,
+                                       sdb_slice value, uint32_t *out)
 {
     struct arena arena = {.allocator = sdb__db_allocator(db)};
     struct value fields[FIELDS];
     struct entry entry;
     sdb_status status;
 
+    *out = 0;
     if (strcmp(keyspace, SCHEMA_KEYSPACE) != 0) return SDB_OK;
-    if (sdb__schema_header_is_standard(key, value))
-        return sdb__db_need_feature(db, FEATURE_SQL_STANDARD);
-    if (read_fields(key, value, &entry.id, fields) != SDB_OK) return SDB_OK;
+    if (sdb__schema_header_is_standard(key, value)) *out = FEATURE_SQL_STANDARD;
+    if (*out || read_fields(key, value, &entry.id, fields) != SDB_OK) return SDB_OK;
+    if (fields[FIELD_SEMANTICS].type == VALUE_INT)
+        *out = sdb__schema_semantics_features((int)fields[FIELD_SEMANTICS].i);
+    if (sdb__value_integer(&fields[FIELD_TIME_KEYS])) *out |= FEATURE_SQL_TIME_KEYS;
     status = keep_entry(&arena, fields, &entry);
     if (status == SDB_OK)
-        status = sdb__schema_need_syntax(db, &entry,
-                                         (int)sdb__value_integer(&fields[FIELD_BUILTINS]));
-    if (status == SDB_OK && fields[FIELD_SEMANTICS].type == VALUE_INT)
-        status = sdb__schema_need_semantics(db, (int)fields[FIELD_SEMANTICS].i);
-    if (status == SDB_OK && entry.has_time_mark)
-        status = sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS);
+        status = sdb__schema_syntax_features(&entry,
+                                             (int)sdb__value_integer(&fields[FIELD_BUILTINS]), out);
     sdb__arena_done(&arena);
     return status;
 }

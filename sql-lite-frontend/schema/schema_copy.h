@@ -6,10 +6,10 @@
 #include <sdb/kv.h>
 
 /*
- * Sets the feature bits for an entry that was copied without them, if it is a schema record. It may
- * set bit 12 needlessly. A corrupt record needs none: it is reported when the schema is read.
+ * The feature bits for an entry that is copied without them, if it is a schema record. Bit 12 may
+ * be needless. A corrupt record needs none: it is reported when the schema is read.
  */
-SDB_MUST_USE sdb_status sdb__schema_need_features(sdb_db *db, const char *keyspace, sdb_slice key,
-                                                  sdb_slice value);
+SDB_MUST_USE sdb_status sdb__schema_record_features(sdb_db *db, const char *keyspace, sdb_slice key,
+                                                    sdb_slice value, uint32_t *out);
 
 #endif

@@ -60,11 +60,11 @@ static inline sdb_status made_need_stack(struct made *made, struct parsed *parse
 
 /* ---- schema_features.c -------------------------------------------------------------------- */
 
-/* Sets the feature bit for a definition that release 0.3.0 cannot read. `builtins`: NEW_NAMES. */
-SDB_MUST_USE sdb_status sdb__schema_need_syntax(sdb_db *db, const struct entry *entry,
-                                                int builtins);
-/* Sets the feature bits that results of a semantics version need. */
-SDB_MUST_USE sdb_status sdb__schema_need_semantics(sdb_db *db, int version);
+/* Adds the bits for a definition that an earlier release cannot read. `builtins`: NEW_NAMES. */
+SDB_MUST_USE sdb_status sdb__schema_syntax_features(const struct entry *entry, int builtins,
+                                                    uint32_t *features);
+/* The feature bits that results of a semantics version need. */
+uint32_t sdb__schema_semantics_features(int version);
 
 /* ---- schema_find.c ------------------------------------------------------------------------ */
 

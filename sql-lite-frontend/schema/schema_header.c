@@ -6,6 +6,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 enum { HEADER_VERSION_SIZE = 8, HEADER_STANDARD = 1 };
@@ -78,6 +79,6 @@ sdb_status sdb__schema_set_dialect(sdb_db *db, sdb_txn *txn, bool is_standard)
     uint64_t version;
 
     TRY(sdb__schema_version(db, txn, &version));
-    if (is_standard) TRY(sdb__db_need_feature(db, FEATURE_SQL_STANDARD));
+    if (is_standard) TRY(sdb__txn_need_feature(txn, FEATURE_SQL_STANDARD));
     return write_next_header(db, txn, version, is_standard);
 }

@@ -6,6 +6,7 @@
 
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 static bool is_time_column(const struct table *table, int column)
@@ -57,7 +58,7 @@ bool sdb__part_is_time(const struct table *table, const struct part *part)
                       : is_time_column(table, part->column);
 }
 
-sdb_status sdb__time_keys_need_feature(sdb_db *db, const struct table *table,
+sdb_status sdb__time_keys_need_feature(sdb_txn *txn, const struct table *table,
                                        const struct index *index)
 {
     const struct part *parts = index ? index->parts : table->key;
@@ -65,7 +66,7 @@ sdb_status sdb__time_keys_need_feature(sdb_db *db, const struct table *table,
 
     for (unsigned i = 0; i < count && !(index ? index->spec : table->spec); i++)
         if (sdb__part_is_time(table, &parts[i]))
-            return sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS);
+            return sdb__txn_need_feature(txn, FEATURE_SQL_TIME_KEYS);
     return SDB_OK;
 }
 

@@ -15,10 +15,10 @@
 /* Whether a part holds a stored TIMESTAMP. The key must not belong to an access method. */
 bool sdb__part_is_time(const struct table *table, const struct part *part);
 /*
- * Sets the file's feature bit if an index has such a part, or the table's primary key if `index` is
+ * Requests the feature bit if an index has such a part, or the table's primary key if `index` is
  * NULL. It must precede the commit of an entry with `has_time_mark`.
  */
-SDB_MUST_USE sdb_status sdb__time_keys_need_feature(sdb_db *db, const struct table *table,
+SDB_MUST_USE sdb_status sdb__time_keys_need_feature(sdb_txn *txn, const struct table *table,
                                                     const struct index *index);
 
 /* The collation by which a column compares. */

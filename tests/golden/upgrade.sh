@@ -10,6 +10,15 @@ cat "$top/tests/sql/func/semantics0_kept.db" >kept.sdb
 run "$sdb" upgrade --dry-run times3.sdb
 like "$status:$out" '0:table "r": TIMESTAMP keys*would upgrade 6 tables' "lists what is pending"
 ok "and changes nothing" cmp times3.sdb "$top/tests/golden/times3.sdb"
+cat "$top/tests/golden/nocase1.sdb" >nocase.sdb
+cat "$top/tests/sql/func/semantics0.db" >equal.sdb
+"$sdb" upgrade equal.sdb >/dev/null 2>&1
+for name in times3 nocase kept equal; do "$sdb" upgrade --dry-run --explain "$name.sdb"; done |
+    awk -F': ' '/^[^ ].* \(.*\)$/ { sub(/.*\(/, ""); sub(/\)/, ""); row = $0 }
+        /^  / { row = row " | " $2 } /^  migrated/ { print row }' | sort -u >explained
+is "$(cat explained)" "$(tr -d '`' <"$top/docs/format/versions.md" |
+    sed -n 's/^| [^|]* | \([a-z]*_[a-z]* | .*\) |$/\1/p' | sort)" \
+    "explains each format as the manual does"
 run "$sdb" upgrade --json kept.sdb
 like "$out" '{"upgraded":true,"tables":?{"table":"parent","changes":?"stored_results"?}*' \
     "reports in JSON"
@@ -34,7 +43,7 @@ is "$("$sdb" upgrade --dry-run piped.sdb | grep -c price)" 0 "and its table is m
 for name in times1 times2; do
     "$sdb" "$name.sdb" .dump >"$name.sql"
     run "$sdb" "loaded-$name.sdb" ".read $name.sql"
-    is "$status:$err" 0: "the dump of $name loads"
+    like "$status:$err" "0:*is loaded as part of a dump*" "the dump of $name loads, with a warning"
     is "$("$sdb" "loaded-$name.sdb" .dump | sort)" "$(sort "$name.sql")" "with all its rows"
 done
 

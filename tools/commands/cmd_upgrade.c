@@ -5,28 +5,20 @@
 #include <string.h>
 
 #include "sql-lite-frontend/legacy/api/migrate_all.h"
+#include "sql-lite-frontend/legacy/api/old_formats.h"
 #include "tools/commands/commands.h"
 #include "tools/common/encode.h"
-
-static const struct {
-    unsigned flag;
-    const char *name, *text;
-} pending_kinds[] = {
-    {PENDING_TIME_KEYS, "timestamp_keys", "TIMESTAMP keys"},
-    {PENDING_NOCASE_KEYS, "nocase_keys", "NOCASE keys"},
-    {PENDING_RESULTS, "stored_results", "stored results of expressions"},
-    {PENDING_DUPLICATES, "duplicate_keys", "duplicate keys"},
-};
 
 struct table_list {
     struct bytebuf text; /* lines, or the elements of a JSON array */
     bool is_json;
-    unsigned count;
+    unsigned count, formats;
 };
 
 static sdb_status list_table(void *context, const char *table, unsigned pending)
 {
     struct table_list *list = context;
+    const struct old_format *format;
     const char *separator = "";
 
     if (list->is_json) {
@@ -38,16 +30,17 @@ static sdb_status list_table(void *context, const char *table, unsigned pending)
         bytebuf_add_quoted_text(&list->text, table, '"');
         bytebuf_add_text(&list->text, ": ");
     }
-    for (size_t i = 0; i < sizeof pending_kinds / sizeof *pending_kinds; i++) {
-        if (!(pending & pending_kinds[i].flag)) continue;
+    for (size_t i = 0; (format = sdb__old_format(i)) != NULL; i++) {
+        if (!(pending >> i & 1)) continue;
         if (list->is_json)
-            bytebuf_add_format(&list->text, "%s\"%s\"", separator, pending_kinds[i].name);
+            bytebuf_add_format(&list->text, "%s\"%s\"", separator, format->name);
         else
-            bytebuf_add_format(&list->text, "%s%s", separator, pending_kinds[i].text);
+            bytebuf_add_format(&list->text, "%s%s", separator, format->title);
         separator = list->is_json ? "," : ", ";
     }
     bytebuf_add_text(&list->text, list->is_json ? "]}" : "\n");
     list->count++;
+    list->formats |= pending;
     return list->text.failed ? SDB_NOMEM : SDB_OK;
 }
 
@@ -64,9 +57,20 @@ static void print_tables(struct table_list *list, bool has_upgraded)
                      list->count, list->count == 1 ? "" : "s");
 }
 
-static int upgrade_tables(const struct tool *tool, sdb_db *db, bool is_dry, bool is_json)
+static void explain_formats(unsigned set)
 {
-    struct table_list list = {.is_json = is_json};
+    const struct old_format *format;
+
+    for (size_t i = 0; (format = sdb__old_format(i)) != NULL; i++)
+        if (set >> i & 1)
+            (void)printf("\n%s (%s)\n  written by: %s\n  a query: %s\n  migrated by: %s\n",
+                         format->title, format->name, format->releases, format->reading,
+                         format->migration);
+}
+
+static int upgrade_tables(const struct tool *tool, sdb_db *db, bool is_dry, const struct args *args)
+{
+    struct table_list list = {.is_json = args_has(args, OPTION_JSON)};
     sdb_sql *sql;
     sdb_status status = sdb_sql_open(db, NULL, &sql);
     int done = STATUS_DONE;
@@ -79,6 +83,7 @@ static int upgrade_tables(const struct tool *tool, sdb_db *db, bool is_dry, bool
         print_tables(&list, list.count && !is_dry);
     else
         done = tool_fail_status(tool, status);
+    if (!done && args_given(args, "explain")) explain_formats(list.formats);
     bytebuf_done(&list.text);
     sdb_sql_close(sql);
     return done;
@@ -90,7 +95,9 @@ int cmd_upgrade(struct tool *tool, const struct args *args)
     sdb_db *db;
     int done = args_opening(tool, args);
 
+    if (!done && args_given(args, "explain") && args_has(args, OPTION_JSON))
+        done = tool_fail(tool, "--explain prints text, so it cannot be used with --json");
     if (!done) done = tool_open(tool, args->operand[0].text, is_dry ? TOOL_READ : TOOL_WRITE, &db);
     if (done) return done;
-    return tool_close(tool, db, upgrade_tables(tool, db, is_dry, args_has(args, OPTION_JSON)));
+    return tool_close(tool, db, upgrade_tables(tool, db, is_dry, args));
 }

@@ -18,8 +18,9 @@
 #include <unistd.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "index/kv/core/turns.h"
-#include "index/kv/db/content_features.h"
+#include "index/kv/core/txn_features.h"
 #include "index/kv/recovery/db_history.h"
 #include "index/model/data_kind.h"
 #include "sql-lite-frontend/schema/schema_copy.h"
@@ -434,11 +435,15 @@ static sdb_status need_features(struct import *job, const struct row *row)
 {
     const struct dump_reader *dump = &job->rows.dump;
     const char *name = job->name ? job->name : row->keyspace;
+    uint32_t features = dump->features;
 
     if (!row->keyspace || job->has_features || !sdb_keyspace_is_internal(name)) return SDB_OK;
     job->has_features = dump->has_features;
-    if (dump->has_features) return sdb__db_need_features(job->db, dump->features);
-    return sdb__schema_need_features(job->db, name, row->key, row->value);
+    if (!dump->has_features)
+        TRY(sdb__schema_record_features(job->db, name, row->key, row->value, &features));
+    if (job->bulk || job->sink) return sdb__db_need_features(job->db, features);
+    if (!job->txn) TRY(sdb_txn_begin(job->db, SDB_TXN_BATCH, &job->txn));
+    return sdb__txn_need_feature(job->txn, features);
 }
 
 static int put_row(struct import *job, const struct row *row)

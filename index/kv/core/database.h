@@ -176,6 +176,7 @@ struct sdb_db {
     _Atomic bool has_commit_hooks;  /* a thread has called sdb_commit_hook_set */
     struct handle_state *_Atomic states; /* of higher layers (handle_state.h) */
     _Atomic uint32_t needed_features;    /* all that sdb__db_need_feature was asked for */
+    _Atomic uint32_t granted_features;   /* in a guest: those that an owner has stored for it */
     _Atomic uint64_t role_epoch;    /* counts the times that ids may have been used elsewhere */
     struct sdb_replication *_Atomic replication_memory; /* outlasts a detach */
     sdb_keyspace *_Atomic replication_keyspace;         /* REPLICATION_NAME, or NULL */

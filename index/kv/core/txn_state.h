@@ -77,6 +77,7 @@ struct sdb_txn {
     const struct txn_owner *owner; /* NULL: the caller of sdb_txn_begin */
     void *owner_context;
     bool must_abort; /* sdb_txn_abort was called while the owner was using it */
+    uint32_t stored_features; /* those that it has found in the file (txn_features.h) */
     uint32_t priority_hold; /* 0: it has no priority (priority.h) */
     struct txn_expiry expiry; /* zero between transactions */
 };

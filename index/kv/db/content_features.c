@@ -21,11 +21,3 @@ sdb_status sdb__db_content_features(sdb_db *db, uint32_t *out_features)
     *out_features = pair.slot[pair.newest].features & ~(uint32_t)FILE_LOCAL_FEATURES;
     return SDB_OK;
 }
-
-/* One by one, because an owner of release 0.4.0 would be content with any one of them. */
-sdb_status sdb__db_need_features(sdb_db *db, uint32_t features)
-{
-    for (uint32_t rest = features; rest; rest &= rest - 1)
-        TRY(sdb__db_need_feature(db, rest & (0U - rest)));
-    return SDB_OK;
-}

@@ -10,7 +10,5 @@
 
 /* Includes the features of every commit that a transaction which has already begun can see. */
 SDB_MUST_USE sdb_status sdb__db_content_features(sdb_db *db, uint32_t *out_features);
-/* sdb__db_need_feature for each of them. */
-SDB_MUST_USE sdb_status sdb__db_need_features(sdb_db *db, uint32_t features);
 
 #endif

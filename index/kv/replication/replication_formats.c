@@ -120,6 +120,15 @@ sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
     return feature ? sdb__db_mark_feature(db, feature) : SDB_OK;
 }
 
+/* A guest asks one by one, because an owner of release 0.4.0 would be content with any of them. */
+sdb_status sdb__db_need_features(sdb_db *db, uint32_t features)
+{
+    if (!db_is_guest(db)) TRY(sdb__db_check_feature(db, features, false));
+    for (uint32_t rest = features; rest; rest &= rest - 1)
+        TRY(sdb__db_need_feature(db, rest & (0U - rest)));
+    return SDB_OK;
+}
+
 sdb_status sdb__db_try_feature(sdb_db *db, uint32_t feature, bool *out_is_granted)
 {
     *out_is_granted = false;

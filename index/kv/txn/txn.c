@@ -48,6 +48,7 @@
 #include "index/kv/core/takeover.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/core/txn_base.h"
+#include "index/kv/core/txn_features.h"
 #include "index/kv/txn/priority_wait.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/txn/txn_pool.h"
@@ -101,6 +102,7 @@ static void txn_put(sdb_db *db, sdb_txn *txn, bool may_have_committed)
     if (txn->expiry.hold.is_active) sdb__txn_expiry_end(txn, may_have_committed);
     txn->expiry = (struct txn_expiry){0};
     if (txn->has_turn) sdb__turn_end_txn(txn);
+    txn->stored_features = txn->writes.features = 0;
     if (txn->priority_hold) sdb__priority_release(db, txn->priority_hold);
     if (txn->flags || txn->writes.mark_count) sdb__writes_reset(&txn->writes);
     if (txn->reads.active || txn->reads.sees) sdb__reads_reset(&txn->reads, false, false);
@@ -278,6 +280,7 @@ sdb_status sdb__txn_lost_keyspace(const sdb_txn *txn)
 
 sdb_status sdb__txn_commit_writes(sdb_txn *txn, struct commit_options *options)
 {
+    assert(!txn->writes.features || !txn->writes.count);
     options->writes = &txn->writes;
     options->reads = &txn->reads;
     options->snapshot = txn->has_snapshot ? &txn->snapshot : NULL;
@@ -373,8 +376,10 @@ static inline sdb_status before_commit(sdb_txn *txn)
         TRY(sdb__priority_before_commit(txn->db, txn));
     if ((txn->db->options.flags & SDB_OPEN_TAKE_TURNS) && txn->writes.count)
         TRY(sdb__turn_begin_txn(txn));
-    return atomic_load_explicit(&txn->db->has_commit_hooks, memory_order_relaxed)
-               ? sdb__txn_run_thread_hook(txn) : SDB_OK;
+    if (atomic_load_explicit(&txn->db->has_commit_hooks, memory_order_relaxed))
+        TRY(sdb__txn_run_thread_hook(txn));
+    return txn->writes.features && txn->writes.count && !txn->db->inherited
+               ? sdb__txn_store_features(txn) : SDB_OK;
 }
 
 sdb_status sdb__txn_before_commit(sdb_txn *txn)

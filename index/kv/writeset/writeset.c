@@ -544,7 +544,8 @@ sdb_status sdb__writes_mark(struct write_set *w, uint64_t *out_serial)
     w->marks[w->mark_count++] = (struct write_mark){
         .serial = ++w->serial, .chunk = w->last, .seq = 0, .used = w->last ? w->last->used : 0,
         .undo_count = w->undo_count, .count = w->count, .bytes = w->bytes, .large = w->large,
-        .dropped_bytes = w->dropped_bytes, .range_ops = w->range_ops, .merges = w->merges};
+        .dropped_bytes = w->dropped_bytes, .range_ops = w->range_ops, .merges = w->merges,
+        .features = w->features};
     know_marks(w, w->count - w->late_count);
     *out_serial = w->serial;
     return SDB_OK;
@@ -635,6 +636,7 @@ sdb_status sdb__writes_rollback(struct write_set *w, uint64_t serial)
     w->dropped_bytes = mark.dropped_bytes;
     w->large = mark.large;
     w->merges = mark.merges;
+    w->features = mark.features;
     if (w->marks_known > at) w->marks_known = at;
     know_marks(w, w->count - w->late_count);
     return SDB_OK;

@@ -64,6 +64,7 @@ struct write_mark {
     size_t used, undo_count, count;
     uint64_t bytes, dropped_bytes;
     size_t large, range_ops, merges;
+    uint32_t features;
 };
 
 /* An index of fewer operations stays in the processor's caches: it takes all of them. */
@@ -103,6 +104,7 @@ struct write_set {
     size_t mark_count, mark_capacity;
     size_t marks_known; /* the index has all that came before these: they know where to undo to */
     uint64_t serial;
+    uint32_t features; /* that the file needs before these writes commit (core/txn_features.h) */
     uint64_t epoch;    /* changes with the operations and with the memory that holds them */
     struct gaps *gaps; /* ranges that the transaction sees empty; cursors add them */
     uint64_t compacted_memory; /* sdb__writes_memory after the last sdb__writes_compact */

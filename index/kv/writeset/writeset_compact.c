@@ -199,6 +199,7 @@ static sdb_status replace_by_copy(struct write_set *w, const struct write_census
     copy.merges = w->merges - (size_t)census->merges;
     copy.asked_keyspaces = w->asked_keyspaces;
     copy.limit_bytes = w->limit_bytes;
+    copy.features = w->features;
     copy.compacted_memory = UINT64_MAX;
     copy.merge_subsumes = has_subsumed_merge(revived);
     status = copy_live_ops(w, &copy);

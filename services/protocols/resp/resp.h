@@ -185,7 +185,6 @@ struct resp_service {
     struct resp_rank_cache *ranks; /* may be NULL */
     struct arena arena; /* until the command ends */
     uint64_t random;
-    bool has_field_expiry;  /* the database is known to have FEATURE_FIELD_EXPIRY */
     struct buffer messages; /* published in the running transaction */
 
     struct metric connection_count, command_count, dropped_count, blocked_count, evicted_count;

@@ -21,6 +21,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "sql-lite-frontend/ddl/ddl.h"
+#include "sql-lite-frontend/legacy/api/old_formats.h"
 #include "sql-lite-frontend/legacy/ddl/verify_results.h"
 #include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/dml/method_write.h"
@@ -29,7 +30,6 @@
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/dml/matview.h"
-#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/legacy/schema/semantics.h"
@@ -418,15 +418,11 @@ sdb_status sdb__migrate_table(struct sdb_sql *sql, struct table_request request)
 
 static unsigned pending_in(const struct schema *schema, const struct table *table)
 {
-    unsigned pending = (table_has_old_time_key(table) ? PENDING_TIME_KEYS : 0) |
-                       (table->is_stale ? PENDING_RESULTS : 0);
+    const struct old_format *format;
+    unsigned pending = 0;
 
-    if (sdb__keys_are_unchecked(schema, table, false)) pending |= PENDING_NOCASE_KEYS;
-    for (const struct index *i = table->indexes; i; i = i->next) {
-        if (index_has_old_time_key(i)) pending |= PENDING_TIME_KEYS;
-        if (i->state == INDEX_STALE) pending |= PENDING_RESULTS;
-        if (i->state == INDEX_DUPLICATES) pending |= PENDING_DUPLICATES;
-    }
+    for (size_t i = 0; (format = sdb__old_format(i)) != NULL; i++)
+        if (format->is_in_table(schema, table)) pending |= 1U << i;
     return pending;
 }
 

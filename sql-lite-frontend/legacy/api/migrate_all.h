@@ -13,10 +13,7 @@ struct statement;
  */
 SDB_MUST_USE sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const struct statement *s);
 
-/* What sdb__migrate_reindex would change in a table: a set of these. */
-enum {
-    PENDING_TIME_KEYS = 1, PENDING_NOCASE_KEYS = 2, PENDING_RESULTS = 4, PENDING_DUPLICATES = 8
-};
+/* `pending` is the set of the formats that sdb__migrate_reindex would end (old_formats.h). */
 typedef sdb_status (*pending_fn)(void *context, const char *table, unsigned pending);
 /* Calls `fn` for each table that has something pending. It reads only the schema. */
 SDB_MUST_USE sdb_status sdb__migrate_list(struct sdb_sql *sql, pending_fn fn, void *context);

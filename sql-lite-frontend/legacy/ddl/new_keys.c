@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* new_keys.c: chooses between the current form of a new key and that of an earlier release. */
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
@@ -12,18 +13,18 @@ sdb_status sdb__migrate_new_key(const struct sdb_sql *sql, int database, const s
                                 const struct index *index, const char **out_text)
 {
     const struct migration_state *state = &sql->migration;
-    sdb_db *db = sql->databases[database].db;
+    sdb_txn *txn = sql->txns[database];
 
     TRY(sdb__database_may_write(&sql->databases[database]));
     *out_text = table->text;
     if (!sdb__key_has_current_time(table, index)) return SDB_OK;
-    if (!sdb__time_keys_may_be_old(table)) return sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS);
+    if (!sdb__time_keys_may_be_old(table)) return sdb__txn_need_feature(txn, FEATURE_SQL_TIME_KEYS);
     bool is_granted = false;
 
     if (!(state->new_index_changes >> KEY_KEEPS_ZEROS & 1) &&
         !(state->old_time_databases >> database & 1) &&
         !sdb__time_keys_are_all_old(sql->schema, database))
-        TRY(sdb__db_try_feature(db, FEATURE_SQL_TIME_KEYS, &is_granted));
+        TRY(sdb__txn_try_feature(txn, FEATURE_SQL_TIME_KEYS, &is_granted));
     if (!is_granted) *out_text = NULL;
     return SDB_OK;
 }

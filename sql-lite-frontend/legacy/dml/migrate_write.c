@@ -5,6 +5,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "sql-lite-frontend/legacy/dml/migrate_write.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/legacy/exec/migrate_request.h"
 #include "sql-lite-frontend/legacy/resolve/migrate_keys.h"
 #include "sql-lite-frontend/dml/changer.h"
@@ -45,6 +46,11 @@ static sdb_status add_stale_views(const struct schema *schema, const struct tabl
     return status == SDB_END ? SDB_OK : status;
 }
 
+static sdb_status need_semantics(const struct run *run, const struct table *table, int version)
+{
+    return sdb__txn_need_feature(table_txn(run, table), sdb__schema_semantics_features(version));
+}
+
 static sdb_status migrate_for_write(struct run *run, const struct table *table,
                                     enum statement_kind kind)
 {
@@ -63,7 +69,7 @@ static sdb_status migrate_for_write(struct run *run, const struct table *table,
     if (version < 0 && !sdb__keys_are_unchecked(run->schema, table, false)) return SDB_OK;
     TRY(sdb__database_may_write(&sql->databases[table->database]));
     /* Earlier releases must not trust the old results from here on, even if the migration fails. */
-    status = version >= 0 ? sdb__schema_need_semantics(db, version) : SDB_OK;
+    status = version >= 0 ? need_semantics(run, table, version) : SDB_OK;
     if (status != SDB_OK)
         return sdb__status_add(status, "cannot migrate table \"%s\"", table->name);
     if (sdb__migrate_may_request(sql))
@@ -87,7 +93,6 @@ sdb_status sdb__migrate_for_change(const struct changer *changer)
 {
     struct writer *w = changer->writer;
     struct run *run = w->eval.run;
-    sdb_db *db = run->sql->databases[w->table->database].db;
     /* A new index that has the version of release 0.3.0 has to be filled in any case. */
     const bool fills_stale = changer->kind == STATEMENT_CREATE_INDEX && changer->index &&
                              changer->index->state == INDEX_STALE;
@@ -97,7 +102,7 @@ sdb_status sdb__migrate_for_change(const struct changer *changer)
                            (fills_stale || sdb__results_still_wait(w));
     if (w->keeps_old_results) return SDB_OK;
     if (!fills_stale) return migrate_for_write(run, w->table, changer->kind);
-    TRY(sdb__schema_need_semantics(db, SEMANTICS_COMPARISONS));
+    TRY(need_semantics(run, w->table, SEMANTICS_COMPARISONS));
     return FAIL(SDB_INVALID, "the version of the cluster has just risen; try again");
 }
 

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/legacy/dml/migrate_write.h"
 #include "sql-lite-frontend/dml/writer.h"
@@ -240,8 +241,8 @@ static bool rules_agree(struct arena *arena, const struct changed_operation *ope
 static sdb_status refuse_row(const struct writer *w, const struct old_rules *rules)
 {
     const struct index *index = rules->index;
-    sdb_db *db = w->eval.run->sql->databases[w->table->database].db;
-    sdb_status status = sdb__schema_need_semantics(db, rules->version);
+    sdb_status status =
+        sdb__txn_need_feature(writer_txn(w), sdb__schema_semantics_features(rules->version));
 
     if (status == SDB_OK) status = FAIL(SDB_INVALID, "that release has just left; try again");
     return sdb__status_add(status, "sdb %s may compute another result for this row in %s \"%s\"",

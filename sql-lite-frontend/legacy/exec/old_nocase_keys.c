@@ -6,6 +6,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/schema/connection.h"
 
 /*
@@ -97,8 +98,7 @@ sdb_status sdb__nocase_find_part(struct label_search *s)
         TRY(is_part_stored(s, &is_stored));
         if (is_stored) return SDB_OK;
         /* Release 0.2.0 would not find this key. */
-        TRY(sdb__db_need_feature(site->run->sql->databases[site->table->database].db,
-                                 FEATURE_SQL_TYPES));
+        TRY(sdb__txn_need_feature(table_txn(site->run, site->table), FEATURE_SQL_TYPES));
     }
     TRY(find_legacy_part(s));
     s->key.size = s->part_at;

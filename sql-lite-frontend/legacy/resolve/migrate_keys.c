@@ -16,6 +16,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -224,7 +225,7 @@ static sdb_status record_check(const struct key_check *c, const struct schema *s
     const bool marks_times = made.is_time_unchecked && with_times;
 
     if (!is_stale && !made.is_nocase_unchecked && !marks_times) return SDB_OK;
-    if (marks_times) TRY(sdb__time_keys_need_feature(c->db, c->table, index));
+    if (marks_times) TRY(sdb__time_keys_need_feature(c->txn, c->table, index));
     if (is_stale) {
         made.data_state = INDEX_STALE;
         made.semantics = -1;
@@ -245,7 +246,7 @@ static sdb_status check_table_keys(struct key_check *c, const struct schema *sch
         TRY(visit_keyspace(c, table->keyspace, move_row_of_old_key, &has_moved_texts));
     if (checks_nocase && !table->spec && may_store_comparisons(table))
         TRY(visit_keyspace(c, table->keyspace, find_text_with_nul, &has_nul));
-    if (has_moved_texts || has_nul) TRY(sdb__db_need_feature(c->db, FEATURE_SQL_TYPES));
+    if (has_moved_texts || has_nul) TRY(sdb__txn_need_feature(c->txn, FEATURE_SQL_TYPES));
     if (with_times && select_old_parts(c, NULL, ORDERED_TIMESTAMP))
         TRY(visit_keyspace(c, table->keyspace, move_row_of_old_key, &has_moved_times));
     for (const struct index *i = table->indexes; i; i = i->next) {

@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_features.h"
 #include "index/kv/db/content_features.h"
 #include "sql-lite-frontend/legacy/schema/semantics.h"
 
@@ -54,6 +55,7 @@ sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *e
 {
     struct arena arena = {.allocator = sdb__db_allocator(db)};
     const char *table_text = entry->text;
+    const uint32_t pending = is_to_store ? sdb__txn_pending_features(txn) : 0;
     uint32_t features = 0;
     sdb_status status = SDB_OK;
 
@@ -70,10 +72,14 @@ sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *e
         sdb_cursor_close(cursor);
     }
     *out = version_in_table(entry, table_text, false);
-    if (*out == SEMANTICS_MODIFIERS && sdb__semantics_may_be_exact(db))
+    if (*out == SEMANTICS_MODIFIERS && !(pending & FEATURE_SQL_3_54) &&
+        sdb__semantics_may_be_exact(db))
         *out = version_in_table(entry, table_text, true);
-    if (status == SDB_OK && is_to_store && sdb__semantics_compares_typed_column(entry, table_text))
+    if (status == SDB_OK && is_to_store &&
+        sdb__semantics_compares_typed_column(entry, table_text)) {
         status = sdb__db_content_features(db, &features);
+        features |= pending;
+    }
     if (features & FEATURE_SQL_TIME_KEYS && *out < SEMANTICS_COMPARISONS)
         *out = SEMANTICS_COMPARISONS;
     sdb__arena_done(&arena);

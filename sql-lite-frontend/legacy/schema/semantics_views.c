@@ -10,7 +10,9 @@
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/legacy/schema/entry_semantics.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -69,7 +71,8 @@ sdb_status sdb__semantics_stored_view(sdb_db *db, sdb_txn *txn, const struct ent
 
     *out = 0;
     if (!begin_view(entry, &view)) return SDB_OK;
-    view.is_exact = sdb__semantics_may_be_exact(db);
+    view.is_exact =
+        !(sdb__txn_pending_features(txn) & FEATURE_SQL_3_54) && sdb__semantics_may_be_exact(db);
     TRY(sdb_keyspace_open(db, SCHEMA_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace));
     TRY(sdb_cursor_open(txn, keyspace, NULL, &cursor));
     for (status = sdb_cursor_last(cursor, &key, &value); status == SDB_OK;

@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_features.h"
 #include "index/model/data_kind.h"
 #include "index/model/model.h"
 #include "sql-lite-frontend/api/recover_schema.h"
@@ -25,7 +26,7 @@ static sdb_status open_table(struct instance *instance, bool is_new)
                             "type TEXT, source INTEGER, target INTEGER, properties TEXT)"));
     if (!is_new) return SDB_OK;
     /* An older release would take the table for a program's, and copy it without its data. */
-    TRY(sdb__db_need_feature(instance->db, FEATURE_SQL_ENGINES));
+    TRY(sdb__txn_need_feature(instance->txn, FEATURE_SQL_ENGINES));
     return sdb__graph_create(instance->txn, instance->keyspaces[0]);
 }
 

@@ -40,7 +40,6 @@ struct fts_table {
     /* Content. */
     sdb_stmt *lookup;      /* reads one row of the external content table */
     bool is_in_content;    /* a query of that table is being prepared or stepped */
-    bool has_locale_feature; /* the file's feature bit for locales has been set */
     struct value *row;     /* scratch space for one record */
     struct value **fields; /* &row[0], &row[1], … */
     uint16_t *numbers;     /* 0, 1, … */

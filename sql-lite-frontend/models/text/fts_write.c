@@ -15,6 +15,7 @@
 #include "index/inverted/store/inv_remove.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/replicating.h"
+#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/text/fts3.h"
 #include "sql-lite-frontend/models/text/fts_locale.h"
@@ -113,11 +114,8 @@ sdb_status sdb__fts_index_row(struct fts_table *table, struct run *run, int64_t 
     struct feed feed = {.run = run};
 
     /* Earlier releases would drop the locale, and index the row again without it. */
-    if (table->config.locale && !table->has_locale_feature && has_locale(table, values)) {
-        TRY(sdb__db_need_feature(table->instance->db, FEATURE_SQL_3_54));
-        /* A leader forgets a feature that it never committed. */
-        table->has_locale_feature = !db_is_replicated(table->instance->db);
-    }
+    if (table->config.locale && has_locale(table, values))
+        TRY(sdb__txn_need_feature(table->instance->txn, FEATURE_SQL_3_54));
     TRY(sdb__fts_writer(table, &feed.writer));
     for (unsigned i = table->index.column_count; i < table->config.column_count; i++)
         if (values[i].type != VALUE_NULL)

@@ -243,6 +243,27 @@ START_TEST(a_level_in_use_stays_usable_and_is_stated_after_a_restart)
 }
 END_TEST
 
+START_TEST(a_format_is_in_use_only_from_its_commit)
+{
+    sdb_sql *sql = g.leader->sql;
+
+    limit_to(READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
+    DO("BEGIN; INSERT INTO t VALUES (1, zeroblob(5000)); ROLLBACK; INSERT INTO u VALUES (1, 2)");
+    ck_assert_uint_lt(level_of_last_entry(), FORMAT_LEVEL_0_5);
+    DO("BEGIN; INSERT INTO t VALUES (1, zeroblob(5000))");
+    limit_to(READERS_REPLICAS, FORMAT_LEVEL_0_4);
+    BALKS("COMMIT", "CONFLICT");
+    DO("INSERT INTO t VALUES (1, zeroblob(5000))");
+    member_apply(g.follower);
+    ck_assert_uint_lt(level_of_file(g.follower), FORMAT_LEVEL_0_5);
+    limit_to(READERS_REPLICAS, FORMAT_LEVEL_CURRENT);
+    DO("INSERT INTO t VALUES (2, zeroblob(5000))");
+    member_apply(g.follower);
+    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_5);
+    ck_assert_str_eq(sql_rows(g.follower->sql, "SELECT length(b) FROM t"), "5000;5000");
+}
+END_TEST
+
 START_TEST(a_refused_write_does_not_mark_a_follower)
 {
     sdb_sql *sql = g.follower->sql;
@@ -438,6 +459,7 @@ TCase *format_cases(void)
     tcase_add_test(cases, definitions_that_only_resemble_corrected_ones_need_no_new_format);
     tcase_add_test(cases, reindex_names_the_old_member_or_waits_for_it);
     tcase_add_test(cases, a_level_in_use_stays_usable_and_is_stated_after_a_restart);
+    tcase_add_test(cases, a_format_is_in_use_only_from_its_commit);
     tcase_add_test(cases, a_refused_write_does_not_mark_a_follower);
     tcase_add_test(cases, a_format_that_was_not_committed_ends_with_the_term);
     tcase_add_loop_test(cases, a_format_that_a_guest_was_granted_outlasts_the_term, 0, 2);

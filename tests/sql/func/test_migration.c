@@ -122,6 +122,8 @@ START_TEST(a_write_migrates_only_the_tables_that_it_reaches)
     BALKS("INSERT INTO other VALUES (9.01)", "UNIQUE");
     GIVES("SELECT count(*), total_changes() FROM other", "3|4");
     expect_current_results();
+    ck_assert_int_eq(has_feature(), !_i);
+    if (_i) DO("COMMIT");
     ck_assert(has_feature() && !uses_index());
 }
 END_TEST

@@ -9,6 +9,7 @@
 #include "index/kv/core/database.h"
 #include "index/kv/core/format_level.h"
 #include "index/kv/core/txn_expiry.h"
+#include "index/kv/core/txn_features.h"
 #include "index/model/data_kind.h"
 #include "index/model/model_transact.h"
 #include "index/model/commit_signal.h"
@@ -313,7 +314,7 @@ sdb_status sdb__job_save(struct job_store *store, struct stored_job *job)
     struct job_key key;
 
     if (job->day_rule != CRON_LEADING_STAR && !may_store_rule)
-        TRY(sdb__db_try_feature(store->db, FEATURE_JOB_DAY_RULE, &may_store_rule));
+        TRY(sdb__txn_try_feature(store->txn, FEATURE_JOB_DAY_RULE, &may_store_rule));
     const uint8_t version = version_of_job(job, may_store_rule);
 
     TRY(delete_key(store, index_key_of(job)));

@@ -8,6 +8,7 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/format_level.h"
 #include "index/kv/core/txn_expiry.h"
+#include "index/kv/core/txn_features.h"
 
 #define EXPIRIES_DAMAGED() FAIL(SDB_CORRUPT, "the field expiries of a Redis hash are damaged")
 
@@ -46,19 +47,6 @@ static sdb_status deadline_name(struct resp_call *call, uint64_t expiry_ms, sdb_
     return SDB_OK;
 }
 
-/* Asking for a feature can wait for a checkpoint. A leader forgets one that it never committed. */
-static sdb_status need_field_expiry(struct resp_service *service)
-{
-    sdb_db *db = service->server->db;
-
-    if (service->has_field_expiry &&
-        (!db_is_replicated(db) || db->needed_features & FEATURE_FIELD_EXPIRY))
-        return SDB_OK;
-    TRY(sdb__db_need_feature(db, FEATURE_FIELD_EXPIRY));
-    service->has_field_expiry = true;
-    return SDB_OK;
-}
-
 sdb_status sdb__field_set_expiry(struct resp_call *call, struct resp_entry *hash, sdb_slice field,
                                  uint64_t expiry_ms)
 {
@@ -68,7 +56,7 @@ sdb_status sdb__field_set_expiry(struct resp_call *call, struct resp_entry *hash
     TRY(sdb__field_get_expiry(call, hash, field, &old_ms));
     if (old_ms == expiry_ms) return SDB_OK;
     assert(hash->type == RESP_HASH && hash->id);
-    if (!hash->expiring_fields) TRY(need_field_expiry(call->service));
+    if (!hash->expiring_fields) TRY(sdb__txn_need_feature(call->txn, FEATURE_FIELD_EXPIRY));
     if (old_ms) {
         TRY(deadline_name(call, old_ms, field, &name));
         TRY(sdb__member_delete(call, hash, RESP_SECTION_DEADLINES, name));

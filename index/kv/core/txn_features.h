@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * txn_features.h: the feature bits (engine/pager/superblock.h) that a transaction's writes need.
+ *
+ * A request is *pending* until the transaction commits or is prepared. The bit is then made durable
+ * just before the commit is validated and logged. A rollback, also to a savepoint from before the
+ * request, forgets it, so the file still opens in the release that lacks the feature.
+ *
+ * Storing a bit takes a checkpoint, which cannot run inside a commit. So the bit stays if that
+ * commit then fails, as by a conflict or a crash. Only the transaction's thread may call these.
+ */
+#ifndef SDB_INDEX_KV_CORE_TXN_FEATURES_H
+#define SDB_INDEX_KV_CORE_TXN_FEATURES_H
+
+#include <sdb/kv.h>
+#include <stdbool.h>
+
+/*
+ * Fails like sdb__db_need_feature (above.h) while a member or replica lacks the feature. If such a
+ * reader joins later, the commit fails with SDB_CONFLICT.
+ */
+SDB_MUST_USE sdb_status sdb__txn_need_feature(sdb_txn *txn, uint32_t feature);
+/* The same for a caller that has an older form, so a refusal is no error. */
+SDB_MUST_USE sdb_status sdb__txn_try_feature(sdb_txn *txn, uint32_t feature, bool *out_is_granted);
+/* The bits that the commit would have to store. */
+uint32_t sdb__txn_pending_features(const sdb_txn *txn);
+/*
+ * For a hook at the end of a transaction: whether this handle owns the file, which is not
+ * replicated, and has no other transaction and no guest that may write. That can change at once.
+ */
+bool sdb__db_has_no_other_writer(sdb_db *db);
+
+/* For the transaction itself, before its commit. */
+SDB_MUST_USE sdb_status sdb__txn_store_features(sdb_txn *txn);
+
+#endif

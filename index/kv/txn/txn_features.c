@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* txn_features.c: see core/txn_features.h. */
+#include "index/kv/core/txn_features.h"
+
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/core/format_level.h"
+#include "index/kv/core/replicating.h"
+#include "index/kv/core/sharing.h"
+#include "index/kv/txn/txn.h"
+
+/* The bits that are durable, and that a leader states in its entries. */
+static uint32_t stored_features(sdb_db *db)
+{
+    struct superblock superblock;
+
+    if (db_reads_as_guest(db)) return atomic_load(&db->granted_features);
+    sdb__pager_pin(db->pager, &superblock);
+    sdb__pager_unpin(db->pager);
+    return atomic_load(&db->replication) ? superblock.features & atomic_load(&db->needed_features)
+                                         : superblock.features;
+}
+
+/* Unlike sdb__db_may_use_feature, it is false if the owner of a shared file cannot answer. */
+static bool will_be_granted(sdb_db *db, uint32_t feature)
+{
+    uint64_t is_refused = 1;
+
+    if (!db_reads_as_guest(db)) return sdb__db_may_use_feature(db, feature);
+    sdb__status_aside_begin();
+    const sdb_status status = GUEST_ADMIN(db, ADMIN_NEED_FEATURE,
+                                          .a = ADMIN_FEATURE_QUERY | feature,
+                                          .result = &is_refused);
+
+    sdb__status_aside_end();
+    return status == SDB_OK && !is_refused;
+}
+
+/* False if the request can be neither dropped nor put off. */
+static bool defer_feature(sdb_txn *txn, uint32_t feature)
+{
+    if (!(feature & ~(txn->stored_features | txn->writes.features))) return true;
+    txn->stored_features = stored_features(txn->db);
+    if (!(feature & ~txn->stored_features)) return true;
+    if (!will_be_granted(txn->db, feature)) return false;
+    txn->writes.features |= feature;
+    return true;
+}
+
+sdb_status sdb__txn_need_feature(sdb_txn *txn, uint32_t feature)
+{
+    /* That names the reader, or asks an owner of release 0.4.0 in the only way that it knows. */
+    return defer_feature(txn, feature) ? SDB_OK : sdb__db_need_features(txn->db, feature);
+}
+
+sdb_status sdb__txn_try_feature(sdb_txn *txn, uint32_t feature, bool *out_is_granted)
+{
+    *out_is_granted = defer_feature(txn, feature);
+    return *out_is_granted ? SDB_OK : sdb__db_try_feature(txn->db, feature, out_is_granted);
+}
+
+uint32_t sdb__txn_pending_features(const sdb_txn *txn)
+{
+    return txn->writes.features;
+}
+
+bool sdb__db_has_no_other_writer(sdb_db *db)
+{
+    if (db_is_guest(db) || db_is_replicated(db) || atomic_load(&db->transaction_count) > 1 ||
+        !sdb__share_hold_quietly(db))
+        return false;
+    const bool has_guest = db->host && sdb__host_has_writers(db->host);
+
+    sdb__share_release(db);
+    return !has_guest;
+}
+
+sdb_status sdb__txn_store_features(sdb_txn *txn)
+{
+    const uint32_t features = txn->writes.features;
+    sdb_db *db = txn->db;
+    const sdb_status status = sdb__db_need_features(db, features);
+
+    if (status == SDB_INVALID) return sdb__status_add(SDB_CONFLICT, "not committed");
+    TRY(status);
+    if (db_is_guest(db) && !db->readonly) atomic_fetch_or(&db->granted_features, features);
+    txn->writes.features = 0;
+    return SDB_OK;
+}
