@@ -8,7 +8,7 @@ from recording import Script
 from sql_tables import COLUMNS, create_table, named
 
 # The cells of the column v in a CSV file.
-CELLS = {
+CELLS: dict[str, list[str]] = {
     "none": [], "empty": ["", ""], "integers": ["10115", "20095"], "versions": ["1.10", "1.1"],
     "codes": ["01067", "SW1A 1AA"], "long": ["12345678901234567890", "9007199254740993"],
     "dates": ["2024-01-31", ""], "zoned": ["2024-01-31T12:00:00+02:00", "2024-02-01T00:00:00Z"],

@@ -50,7 +50,7 @@ def large_values(kind: str, is_stored: bool) -> Script:
     setup = ["CREATE TABLE t(id INTEGER PRIMARY KEY, name TEXT, kind INTEGER, data BLOB, "
              f"body TEXT, after INTEGER) {TABLES[kind]}", ROWS, "CREATE INDEX t_kind ON t(kind)"]
     script = Script(f"large/{'stored' if is_stored else 'new'}/{kind}", stored=setup * is_stored)
-    script.add("setup", [] if is_stored else setup)
+    script.add("setup", setup * (not is_stored))
     for name, query in READS.items():
         script.add(name, [REOPEN, query])
     for row, (name, write) in enumerate(WRITES.items(), 1):
