@@ -46,7 +46,7 @@ def check(is_standard, options, unaffected, count):
     """Returns how many definitions counted as unaffected."""
     conditions = unaffected + [f"{expression(2)} {random.choice('=<>')} {expression(1)}"
                                for _ in range(count)]
-    script = ["PRAGMA synchronous = OFF", f"PRAGMA dialect = {'standard' * is_standard or 'sqlite'}"]
+    script = ["PRAGMA synchronous = OFF", "PRAGMA dialect = standard" * is_standard]
     for i, condition in enumerate(conditions):
         script += [f"CREATE TABLE t{i}({COLUMNS}) {options}", f"INSERT INTO t{i} VALUES {ROWS}",
                    f"CREATE INDEX i{i} ON t{i}(id) WHERE {condition}" if i % 3 == 2 else

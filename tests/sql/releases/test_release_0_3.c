@@ -4,6 +4,7 @@
 #include <sdb/arrow.h>
 #include <sdb/function.h>
 
+#include "sql-lite-frontend/schema/connection.h"
 #include "tests/sql/sql_memory.h"
 
 #define AS_0_3 "PRAGMA compatibility = '0.3'"
@@ -239,6 +240,32 @@ START_TEST(a_join_that_cannot_be_loaded_runs_by_rows)
 }
 END_TEST
 
+/* The drop-in library lists shadow tables, and 0.3.0 did so only for the lookups of a dump. */
+START_TEST(shadow_tables_are_listed_to_a_dump_in_any_spelling)
+{
+    static const struct {
+        const char *text;
+        bool is_listed;
+    } lookups[] = {
+        {"SELECT sql FROM sqlite_master WHERE name=?1 AND type='table'", true},
+        {"select SQL from sqlite_schema where type = 'table' and \"name\" = ?", true},
+        {"SELECT name, sql FROM sqlite_master WHERE sql NOTNULL AND type IN ('table', 'view') AND "
+         "tbl_name LIKE ?1", true},
+        {"SELECT sql FROM sqlite_master WHERE name = ?1", false}};
+    sdb_stmt *stmt;
+
+    if (!*sql_rows(sql, "SELECT 1 FROM pragma_module_list WHERE name = 'fts5'")) return;
+    DO("CREATE VIRTUAL TABLE f USING fts5(a)");
+    sql->guard.is_sqlite = true;
+    DO(AS_0_3 "; BEGIN");
+    OK(sdb_stmt_prepare(sql, lookups[_i].text, SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_bind_text(stmt, 1, "f_content", strlen("f_content")));
+    ck_assert_int_eq(sdb_stmt_step(stmt), lookups[_i].is_listed ? SDB_OK : SDB_END);
+    sdb_stmt_free(stmt);
+    DO("ROLLBACK");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("release 0.3");
@@ -256,6 +283,7 @@ int main(void)
     tcase_add_test(cases, an_own_aggregate_holds_its_groups_and_not_their_rows);
     tcase_add_test(cases, a_subquery_that_is_not_needed_raises_no_error);
     tcase_add_test(cases, a_join_that_cannot_be_loaded_runs_by_rows);
+    tcase_add_loop_test(cases, shadow_tables_are_listed_to_a_dump_in_any_spelling, 0, 4);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
