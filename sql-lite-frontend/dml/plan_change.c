@@ -328,9 +328,9 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
     for (const struct rows *row = select->values; row && r->p->is_extended; row = row->next)
         sdb__change_fill_defaults(r, c, &row->items);
     for (const struct select *arm = select; arm && r->p->is_standard; arm = arm->before) {
-        sdb__change_mark_params(r->p, c, &arm->result, false);
+        sdb__change_mark_params(r->p, c, &arm->result, false, arm);
         for (const struct rows *row = arm->values; row; row = row->next)
-            sdb__change_mark_params(r->p, c, &row->items, false);
+            sdb__change_mark_params(r->p, c, &row->items, false, NULL);
     }
     if (change->is_new) r->unseen = source->table;
     select_mark_stored(select);
@@ -374,7 +374,7 @@ static bool plan_search(struct planner *planner, struct resolver *r, struct chan
     c->targets = sdb__change_targets(planner, r, change->table, &change->columns, false);
     if (!c->targets) return false;
     sdb__change_fill_defaults(r, c, &change->columns);
-    sdb__change_mark_params(r->p, c, &change->columns, true);
+    sdb__change_mark_params(r->p, c, &change->columns, true, NULL);
     if (change->is_merge_action) return true;
     c->rows = plan_old_rows(planner, r, change, over, names, c);
     if (c->rows && (c->is_joined || c->sorts_by_key)) c->rows = sdb__change_sort_by_key(planner, c);

@@ -96,6 +96,7 @@ struct expr {
     bool is_unknown;    /* a COLLATE whose collation does not exist (unknown_collation.h) */
     bool quoted;        /* a name in double quotes, which may have been meant as text */
     bool distinct, star; /* of a call: f(DISTINCT x), f(*) */
+    bool is_output;     /* a parameter that is only returned or stored (types/stored_params.h) */
     struct strict strict; /* its static type */
     uint8_t promoted;   /* the passes of sdb__type_promote() that have seen it */
     bool is_written_cast; /* the result of :: or TRY_CAST, even if that was folded */

@@ -579,6 +579,7 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     if (r->p->status != SDB_OK) return;
     core->may_aggregate = core->may_window = true;
     if (core->is_standard && !core->is_stored) sdb__type_passed_params(r->p, &core->result);
+    if (core->is_standard) sdb__type_returned_params(r->p, core);
     sdb__resolve_items(r, &core->result, core);
     if (core->is_standard && !core->is_stored) sdb__standard_literals(r->p, &core->result);
     if (sdb__select_is_returned(r->p, core)) sdb__resolve_result_params(r, core);

@@ -2,10 +2,11 @@
 /* stored_params.c: see stored_params.h. */
 #include "sql-lite-frontend/types/stored_params.h"
 
+#include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 /* What is kept as it was bound. */
-enum { KEEPS_ZONE = 1, KEEPS_TEXT = 2 };
+enum { KEEPS_ZONE = 1, KEEPS_TEXT = 2, KEEPS_LONG_NUMBER = 4 };
 
 /* Whether a call that is not yet resolved may return the argument `arg`. */
 static bool returns_argument(const struct expr *call, const struct item *arg, unsigned position)
@@ -23,8 +24,10 @@ static void keep_bound_values(struct parse *p, struct expr *x, unsigned keeps,
     unsigned position = 0;
 
     if (sdb__param_is_literal(p, x)) {
-        const unsigned type = keeps ? sdb__param_bound_type(p, x) : STRICT_NONE;
+        const unsigned type =
+            keeps & (KEEPS_ZONE | KEEPS_TEXT) ? sdb__param_bound_type(p, x) : STRICT_NONE;
 
+        x->is_output = keeps & KEEPS_LONG_NUMBER;
         if (type ? type == STRICT_TIMESTAMPTZ && keeps & KEEPS_ZONE
                  : keeps & KEEPS_TEXT && sdb__param_is_text(p, x))
             x->is_standard = false;
@@ -46,7 +49,7 @@ void sdb__type_stored_params(struct parse *p, struct expr *x, enum strict_type t
     else if (type == STRICT_DECIMAL || type == STRICT_INTEGER)
         keep_bound_values(p, x, 0, KEEPS_TEXT);
     else if (type == STRICT_NONE || type == STRICT_ANY || type == STRICT_BLOB)
-        keep_bound_values(p, x, 0, KEEPS_ZONE);
+        keep_bound_values(p, x, 0, KEEPS_ZONE | KEEPS_LONG_NUMBER);
 }
 
 void sdb__type_passed_params(struct parse *p, const struct items *results)
@@ -57,4 +60,41 @@ void sdb__type_passed_params(struct parse *p, const struct items *results)
     if (kind != STATEMENT_INSERT && kind != STATEMENT_UPDATE) return;
     for (const struct item *i = results->first; i; i = i->next)
         if (sdb__param_is_literal(p, i->expr)) keep_bound_values(p, i->expr, KEEPS_ZONE, 0);
+}
+
+/* `name` may be NULL, which stands for any. */
+static bool is_not_named(void *name, struct expr *x)
+{
+    if (x->kind != EXPR_NAME || !x->name) return true;
+    return name && (x->table || sdb__name_compare(x->name, name) != 0);
+}
+
+static bool may_be_position(struct expr *term, int64_t position)
+{
+    if (term->kind == EXPR_VALUE) return term->value.type == VALUE_INT && term->value.i == position;
+    return term->star || sdb__expr_walk(term, is_not_named, NULL);
+}
+
+bool sdb__choice_may_be_read(const struct select *core, const struct item *result, unsigned place)
+{
+    struct select readers = {.result.first = result->next, .where = core->where,
+                             .group = core->group, .having = core->having, .order = core->order};
+
+    if (result->expr->kind != EXPR_CASE && result->expr->kind != EXPR_CALL) return false;
+    for (const struct item *i = core->order.first; i; i = i->next)
+        if (may_be_position(i->expr, (int64_t)place + 1)) return true;
+    return result->name && (core->qualify || core->windows ||
+                            !sdb__select_walk(&readers, NULL, is_not_named, (void *)result->name));
+}
+
+void sdb__type_returned_params(struct parse *p, const struct select *core)
+{
+    unsigned place = 0;
+
+    if (!p->param_types || !p->statement || p->statement->kind != STATEMENT_SELECT ||
+        p->statement->select != core || core->before)
+        return;
+    for (const struct item *i = core->result.first; i; i = i->next)
+        if (!sdb__choice_may_be_read(core, i, place++))
+            keep_bound_values(p, i->expr, 0, KEEPS_LONG_NUMBER);
 }

@@ -151,14 +151,40 @@ void sdb__type_defer_error(struct parse *p, struct expr *x)
     *x = (struct expr){.kind = EXPR_VALUE, .value = value_null(), .at = x->at};
 }
 
-bool sdb__param_exceeds_real(struct parse *p, const struct expr *x)
+static bool use_bound_width(struct param_type *param)
 {
-    struct param_type *param = find_literal_param(p, x);
-
     if (!param || use_bound_type(param)) return false;
     param->plan_needs_width = true;
     param->was_too_wide = sdb__exceeds_real(param->value);
     return param->was_too_wide;
+}
+
+static enum strict_type use_bound_spelling(struct param_type *param)
+{
+    param->plan_needs_spelling = true;
+    param->planned_spelling = (uint8_t)sdb__spelled_type(param->value);
+    return (enum strict_type)param->planned_spelling;
+}
+
+bool sdb__param_exceeds_real(struct parse *p, const struct expr *x)
+{
+    return use_bound_width(find_literal_param(p, x));
+}
+
+static bool needs_decimal(struct param_type *param)
+{
+    if (!use_bound_width(param)) return false;
+    const enum strict_type spelled = use_bound_spelling(param);
+
+    return spelled == STRICT_DECIMAL || spelled == STRICT_REAL;
+}
+
+bool sdb__params_need_decimal(struct parse *p, const struct expr *x)
+{
+    if (x) return needs_decimal(find_param(p, x));
+    for (int i = 0; p->param_types && i < p->params; i++)
+        if (needs_decimal(&p->param_types[i])) return true;
+    return false;
 }
 
 enum strict_type sdb__param_spelled_type(const struct parse *p, const struct expr *x)
@@ -167,9 +193,7 @@ enum strict_type sdb__param_spelled_type(const struct parse *p, const struct exp
 
     if (expr_is_text_literal(x)) return sdb__spelled_type(&x->value);
     if (!param || use_bound_type(param) || x->strict.type) return STRICT_NONE;
-    param->plan_needs_spelling = true;
-    param->planned_spelling = (uint8_t)sdb__spelled_type(param->value);
-    return (enum strict_type)param->planned_spelling;
+    return use_bound_spelling(param);
 }
 
 enum strict_type sdb__expr_spelled_type(const struct parse *p, const struct expr *x)

@@ -80,6 +80,8 @@ void sdb__type_param_as_literal(struct parse *p, struct expr *x);
 bool sdb__param_is_text(struct parse *p, const struct expr *x);
 /* Whether `x` is a parameter without a type whose value a real cannot hold. */
 bool sdb__param_exceeds_real(struct parse *p, const struct expr *x);
+/* Whether `x`, or any parameter if it is NULL, spells a number that no integer or real holds. */
+bool sdb__params_need_decimal(struct parse *p, const struct expr *x);
 /* sdb__param_is_text for NULL. The first plan gets false, and the first step plans again. */
 bool sdb__param_is_null(struct parse *p, const struct expr *x);
 /* Types a parameter that is assigned to a TEXT column. Rows with NULL do not change the plan. */

@@ -78,6 +78,14 @@ static bool may_pass_bound_text(const struct parse *p, struct expr *x)
            !sdb__expr_walk_deep(x, is_no_param, NULL);
 }
 
+/* A column of a subquery may pass on any parameter. */
+static bool is_no_long_decimal(void *p, struct expr *x)
+{
+    if (x->kind == EXPR_COLUMN && strict_is_weak(x->strict))
+        return !sdb__params_need_decimal(p, NULL);
+    return x->kind != EXPR_PARAM || !sdb__params_need_decimal(p, x);
+}
+
 /*
  * In coalesce(nullif(?, ''), 0), only the value tells whether the text is an integer. If a slot has
  * such text, all text is read as the number that it spells, and this returns true.
@@ -106,6 +114,7 @@ static bool read_passed_numbers(struct parse *p, struct expr **const *slots, siz
 static struct strict unify_plain_types(struct parse *p, struct expr **const *slots, size_t count,
                                        enum meeting meeting)
 {
+    const struct strict computed_decimal = {.type = STRICT_DECIMAL, .flags = DECIMAL_COMPUTED};
     const bool is_compound = meeting == IN_COMPOUND;
     const unsigned numbers = 1U << STRICT_INTEGER | 1U << STRICT_REAL, text = 1U << STRICT_TEXT;
     unsigned seen = 0;
@@ -138,13 +147,16 @@ static struct strict unify_plain_types(struct parse *p, struct expr **const *slo
                      : seen & 1U << STRICT_REAL ? STRICT_REAL : STRICT_INTEGER);
     /* A real must not round a bound number. Text would sort after all numbers, though. */
     for (size_t i = 0; i < count && type.type == STRICT_REAL; i++)
-        if ((meeting != IN_ORDERING || !(seen & text)) && sdb__param_exceeds_real(p, *slots[i]))
+        if ((!(seen & text) || (*slots[i])->is_output) && sdb__param_exceeds_real(p, *slots[i]))
             return strict_of(STRICT_NONE);
+    for (size_t i = 0; i < count && type.type == STRICT_INTEGER; i++)
+        if (may_pass_bound_text(p, *slots[i]) &&
+            !sdb__expr_walk_deep(*slots[i], is_no_long_decimal, p))
+            type = computed_decimal;
     if (type.type == STRICT_INTEGER && read_passed_numbers(p, slots, count, meeting))
         return strict_of(STRICT_NONE);
     for (size_t i = 0; i < count && type.type == STRICT_INTEGER; i++)
-        if (is_bound_fraction(p, *slots[i]))
-            type = (struct strict){.type = STRICT_DECIMAL, .flags = DECIMAL_COMPUTED};
+        if (is_bound_fraction(p, *slots[i])) type = computed_decimal;
     for (size_t i = 0; i < count; i++) sdb__expr_coerce(p, slots[i], type);
     return type;
 }

@@ -150,6 +150,39 @@ START_TEST(a_real_does_not_round_a_long_bound_number)
 }
 END_TEST
 
+START_TEST(a_long_bound_number_sorts_among_reals)
+{
+    static const char *const queries[][2] = {
+        {"SELECT max(coalesce(x, ?)) FROM t", "2.5"},
+        {"SELECT n FROM t ORDER BY coalesce(x, ?)", "8"},
+        {"SELECT n, coalesce(x, ?) AS a FROM t ORDER BY a", "8"},
+        {"SELECT n, coalesce(x, ?) FROM t ORDER BY 2", "8"},
+        {"SELECT coalesce(x, ?) FROM t ORDER BY ALL DESC", "2.5"},
+        {"SELECT count(*) FROM (SELECT coalesce(x, ?) AS a FROM t) WHERE a > 1", "1"},
+        {"SELECT coalesce(x, ?) AS a FROM t ORDER BY n DESC", "-" LONG_DECIMAL},
+        {"INSERT INTO t(n, p) SELECT 0, coalesce(x, ?) AS a FROM t ORDER BY a DESC LIMIT 1 "
+         "RETURNING p", "2.500"},
+        {"INSERT INTO u SELECT coalesce(x, ?) FROM t WHERE n = 8 RETURNING a", "-" LONG_DECIMAL}};
+
+    DO("INSERT INTO t(n) VALUES (8); CREATE TABLE u(a ANY)");
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
+        ck_assert_str_eq(with_bound(queries[i][0], NULL, "-" LONG_DECIMAL), queries[i][1]);
+}
+END_TEST
+
+START_TEST(a_long_bound_number_passes_whole_beside_an_integer)
+{
+    static const char *const writes[] = {
+        "UPDATE t SET p = coalesce((SELECT ?), n) RETURNING p",
+        "UPDATE t SET p = greatest(nullif(?, ''), 8) RETURNING p",
+        "UPDATE t SET p = coalesce(a, n) FROM (SELECT ? AS a) RETURNING p",
+        "SELECT coalesce(nullif(?, ''), 0)::TEXT"};
+
+    for (size_t i = 0; i < sizeof writes / sizeof *writes; i++)
+        ck_assert_str_eq(with_bound(writes[i], NULL, LONG_DECIMAL), LONG_DECIMAL);
+}
+END_TEST
+
 START_TEST(only_the_column_converts_bound_text)
 {
     if (_i) DO(AS_0_4);
@@ -235,6 +268,8 @@ int main(void)
     tcase_add_test(cases, one_behavior_brings_no_other);
     tcase_add_loop_test(cases, an_integer_does_not_round_bound_text, 0, 2);
     tcase_add_test(cases, a_real_does_not_round_a_long_bound_number);
+    tcase_add_test(cases, a_long_bound_number_sorts_among_reals);
+    tcase_add_test(cases, a_long_bound_number_passes_whole_beside_an_integer);
     tcase_add_loop_test(cases, only_the_column_converts_bound_text, 0, 2);
     tcase_add_loop_test(cases, a_text_column_keeps_the_zone_of_a_bound_time, 0, 2);
     tcase_add_test(cases, the_option_lets_a_cte_read_itself);
