@@ -49,6 +49,7 @@ static sdb_status encode_input(sdb_stmt *host, const struct matview_query *query
 
     if (*query->layout.shape != MATVIEW_SNAPSHOT) host->run.exact_like = false;
     host->planner.next_source = query->next_source;
+    host->planner.fills_view = true;
     rows = sdb__plan_select(&host->planner, query->input, NULL, result.number);
     if (rows) rows = sdb__plan_real_affinity(&host->planner, &result, rows);
     TRY(host->parse.status);

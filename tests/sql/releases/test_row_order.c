@@ -86,6 +86,29 @@ START_TEST(a_text_index_serves_an_untyped_column_only_if_no_order_changes)
 }
 END_TEST
 
+START_TEST(a_materialized_view_adds_the_rates_of_its_series)
+{
+    select_behavior("0.4.0");
+    GIVES("CREATE MATERIALIZED VIEW v REFRESH ON DEMAND AS SELECT increase(n, time) FROM s;"
+          "SELECT * FROM v", "80.0");
+    GIVES("REFRESH MATERIALIZED VIEW v; SELECT * FROM v", "80.0");
+}
+END_TEST
+
+START_TEST(an_index_serves_a_tried_cast_only_if_no_order_changes)
+{
+#define AT_9_05 " FROM c WHERE TRY_CAST(at AS TIME) = TIME '09:05'"
+    DO("CREATE TABLE c(at TEXT, n); CREATE INDEX c_at ON c(at); INSERT INTO c SELECT CASE "
+       "value % 300 WHEN 1 THEN '9:05' WHEN 2 THEN '09:05:00' ELSE '1:' || (value % 60) END, value "
+       "FROM generate_series(1, 900)");
+    GIVES("SELECT n" AT_9_05, "1;2;301;302;601;602");
+    GIVES("SELECT group_concat(n)" AT_9_05, "1,2,301,302,601,602");
+    ck_assert_ptr_nonnull(strstr(sql_rows(sql, "EXPLAIN QUERY PLAN SELECT 1" AT_9_05), "(at=?)"));
+    ck_assert_ptr_nonnull(
+        strstr(sql_rows(sql, "EXPLAIN QUERY PLAN SELECT sum(n)" AT_9_05), "(at=?)"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("row order");
@@ -96,6 +119,8 @@ int main(void)
     tcase_add_test(cases, a_behavior_gives_the_result_of_0_4_0);
     tcase_add_test(cases, sum_order_keeps_the_row_join_of_an_aggregate);
     tcase_add_test(cases, a_text_index_serves_an_untyped_column_only_if_no_order_changes);
+    tcase_add_test(cases, a_materialized_view_adds_the_rates_of_its_series);
+    tcase_add_test(cases, an_index_serves_a_tried_cast_only_if_no_order_changes);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
