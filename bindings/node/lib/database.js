@@ -88,8 +88,9 @@ function setCompatibility(connection, value) {
   } catch (cause) {
     throw new TypeError(COMPATIBILITY_RULE, { cause });
   }
-  const query = 'SELECT name FROM pragma_legacy_behaviors WHERE enabled';
-  connection.legacy = new Set(new Statement(null, connection, query).pluck().all());
+  const rows = /** @type {unknown[][]} */ (
+    new Statement(null, connection, 'PRAGMA legacy_behaviors').raw().all());
+  connection.legacy = new Set(rows.filter(([, , isEnabled]) => isEnabled).map(([name]) => name));
   connection.bindsBlobs = connection.legacy.has('untyped_parameters');
 }
 

@@ -30,6 +30,14 @@ test('the option compatibility reaches SQL', t => {
   }
 });
 
+test('the option compatibility does not depend on the tables of the file', t => {
+  const path = newPath();
+  open(t, path).exec('CREATE TABLE pragma_legacy_behaviors(x)');
+  const db = open(t, path, { compatibility: '0.3' });
+  equal(scalar(db, "SELECT l2_distance(?, '[0,0]')", new Int8Array(Float32Array.of(3, 4).buffer)),
+    5);
+});
+
 test('with 0.3, an Int8Array is bytes, and other floats keep their size', async t => {
   const db = open(t, newPath(), { compatibility: '0.3' }), floats = Float32Array.of(3, 4);
   const sql = "SELECT l2_distance(?, '[0,0]')";

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from . import _native
+from ._constants import SQLITE_ERROR
 from ._errors import DatabaseError
 
 if TYPE_CHECKING:
@@ -28,13 +29,15 @@ def set_compatibility(connection: "Connection", value: object) -> frozenset[str]
     try:
         read(connection, "PRAGMA compatibility = '" + str(value).replace("'", "''") + "'")
         is_valid = isinstance(value, str)
-    except DatabaseError:
+    except DatabaseError as error:
+        if getattr(error, "sqlite_errorcode", SQLITE_ERROR) != SQLITE_ERROR:
+            raise  # the fault is in the file, not in the value
         is_valid = False
     if not is_valid:
         raise ValueError("compatibility must be '0.3' or '0.4' or '0.4.0', or a list of the names"
                          f" in PRAGMA legacy_behaviors, got {value!r}")
-    rows = read(connection, "SELECT name FROM pragma_legacy_behaviors WHERE enabled")
-    return frozenset(name.decode() for name, in rows)
+    rows = read(connection, "PRAGMA legacy_behaviors")
+    return frozenset(name.decode() for name, _, is_enabled in rows if is_enabled)
 
 
 def define(connection: "Connection", sql: str, *parameters: object) -> None:

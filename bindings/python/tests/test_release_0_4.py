@@ -21,6 +21,18 @@ class Release04Test(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         self.assertEqual(db.execute("SELECT * FROM t").fetchall(),
                          [(Decimal("9.99"), "2024-01-31 23:30:00+02:00")])
 
+    def test_option_does_not_hide_an_error_of_the_file(self):
+        db = self.connect(key="secret")
+        db.execute("CREATE TABLE t(a)")
+        db.close()
+        with self.assertRaisesRegex(sdb.DatabaseError, "encrypted"):
+            self.connect(compatibility="0.3")
+
+    def test_option_does_not_depend_on_the_tables_of_the_file(self):
+        self.connect().execute("CREATE TABLE pragma_legacy_behaviors(x)")
+        db = self.connect(compatibility="0.3")
+        self.assertEqual(db.execute("SELECT ? / 2", [Decimal(7)]).fetchall(), [(3,)])
+
     def test_option_gives_no_warnings(self):
         query = "CREATE TABLE IF NOT EXISTS t(id SERIAL)"
         for compatibility, count in ("0.4.0", 0), ("0.4", 1):
