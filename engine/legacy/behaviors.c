@@ -19,9 +19,9 @@ struct legacy_row {
 #define LEGACY_ROW(id, name, sets) {name, sets},
 static const struct legacy_row legacy_behaviors[] = {LEGACY_BEHAVIORS(LEGACY_ROW)};
 
-/* "0.4" was released as the name of the default, which is the behavior of 0.5.0 and later. */
+/* "0.4" was released as the name of the default, which keeps no behavior. */
 static const struct legacy_row legacy_releases[] = {
-    {"0.4", 0}, {"0.3", IN_0_3}, {"0.4.0", IN_0_4_0}};
+    {"0.4", 0}, {"0.3", IN_0_3}, {"0.4.0", IN_0_4_0}, {"0.5.0", IN_0_5_0}};
 enum { LEGACY_RELEASE_COUNT = sizeof legacy_releases / sizeof *legacy_releases };
 
 static uint64_t behaviors_of(const struct legacy_row *release)
@@ -66,8 +66,8 @@ sdb_status sdb__legacy_parse(const char *what, const char *text, uint64_t *out_s
 
         while (size && word[size - 1] == ' ') size--;
         if (!find_behaviors(word, size, &named))
-            return FAIL(SDB_INVALID, "%s must be one of 0.3|0.4|0.4.0, or a list of the names in "
-                        "PRAGMA legacy_behaviors, got '%.*s'", what,
+            return FAIL(SDB_INVALID, "%s must be one of 0.3|0.4|0.4.0|0.5.0, or a list of the "
+                        "names in PRAGMA legacy_behaviors, got '%.*s'", what,
                         (int)(size < SHOWN_WORD_MAX ? size : SHOWN_WORD_MAX), word);
         set = removes ? set & ~named : set | named;
         text = word + end;
@@ -91,8 +91,9 @@ const char *sdb__legacy_name(enum legacy_behavior behavior)
 
 const char *sdb__legacy_releases(enum legacy_behavior behavior)
 {
+    /* Indexed by the bits IN_0_3, IN_0_4_0 and IN_0_5_0. */
     static const char *const lists[] = {
-        [0] = "", [IN_0_3] = "0.3", [IN_0_4_0] = "0.4.0", [IN_0_3 | IN_0_4_0] = "0.3,0.4.0"};
+        "", "0.3", "0.4.0", "0.3,0.4.0", "0.5.0", "0.3,0.5.0", "0.4.0,0.5.0", "0.3,0.4.0,0.5.0"};
 
     assert(behavior < LEGACY_BEHAVIOR_COUNT);
     return lists[legacy_behaviors[behavior].sets];

@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 /* The values of the option that stand for sets. Their members never change once released. */
-enum { IN_0_3 = 1, IN_0_4_0 = 2 };
+enum { IN_0_3 = 1, IN_0_4_0 = 2, IN_0_5_0 = 4 };
 
 /* X(enumerator, name, sets). docs/upgrading.md describes each row; a test compares the two. */
 #define LEGACY_BEHAVIORS(X)                                                                        \
@@ -22,10 +22,11 @@ enum { IN_0_3 = 1, IN_0_4_0 = 2 };
     X(LEGACY_STORAGE_CLASS_ORDER, "storage_class_order", IN_0_3)                                   \
     X(LEGACY_UNCONVERTED_CHOICES, "unconverted_choices", IN_0_3)                                   \
     X(LEGACY_INTEGER_DIVISION, "integer_division", IN_0_3)                                         \
-    X(LEGACY_JSON_EACH_AFFINITY, "json_each_affinity", IN_0_3 | IN_0_4_0)                          \
+    X(LEGACY_JSON_EACH_AFFINITY, "json_each_affinity", IN_0_3 | IN_0_4_0 | IN_0_5_0)               \
     X(LEGACY_PARAMETER_AFFINITY, "parameter_affinity", IN_0_3 | IN_0_4_0)                          \
     X(LEGACY_PLAIN_PARAMETERS, "plain_parameters", IN_0_4_0)                                       \
-    X(LEGACY_TEXT_BESIDE_DECIMALS, "text_beside_decimals", IN_0_4_0)                               \
+    X(LEGACY_OWN_DECIMAL_SCALE, "own_decimal_scale", IN_0_4_0)                                     \
+    X(LEGACY_UTC_TEXT_TIMES, "utc_text_times", IN_0_5_0)                                           \
     /* definitions */                                                                              \
     X(LEGACY_CTAS_CHECKED, "ctas_checked", IN_0_3)                                                 \
     X(LEGACY_CTAS_VECTOR_BLOB, "ctas_vector_blob", IN_0_3 | IN_0_4_0)                              \
@@ -34,7 +35,7 @@ enum { IN_0_3 = 1, IN_0_4_0 = 2 };
     X(LEGACY_UNCHECKED_VIEWS, "unchecked_views", IN_0_3 | IN_0_4_0)                                \
     X(LEGACY_CHECKED_DUMPS, "checked_dumps", IN_0_4_0)                                             \
     X(LEGACY_HIDDEN_SHADOW_TABLES, "hidden_shadow_tables", IN_0_3)                                 \
-    X(LEGACY_IMPLICIT_RECURSION, "implicit_recursion", IN_0_3 | IN_0_4_0)                          \
+    X(LEGACY_IMPLICIT_RECURSION, "implicit_recursion", IN_0_3 | IN_0_4_0 | IN_0_5_0)               \
     /* execution */                                                                                \
     X(LEGACY_JOIN_ROW_ORDER, "join_row_order", IN_0_3)                                             \
     X(LEGACY_TIE_ORDER, "tie_order", IN_0_4_0)                                                     \

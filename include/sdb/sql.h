@@ -108,7 +108,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *
                                              sdb_sql **out_sql);
 /* Rolls back any transaction. Free its statements and close its blobs first. NULL is allowed. */
 SDB_API void sdb_sql_close(sdb_sql *sql);
-/* Returns that option as static text: "0.3", "0.4", "0.4.0", or "custom" for any other set. */
+/* Returns that option as static text: a release, such as "0.4.0", or "custom" for other sets. */
 SDB_API const char *sdb_sql_compatibility(const sdb_sql *sql);
 
 /*

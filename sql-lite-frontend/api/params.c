@@ -59,6 +59,7 @@ void sdb__params_begin_plan(struct sdb_stmt *stmt)
             .value = &stmt->run.params[i],
             .is_unbound = !stmt->param_types[i].value,
             .is_plain = legacy(stmt->sql, LEGACY_PLAIN_PARAMETERS),
+            .drops_zone = legacy(stmt->sql, LEGACY_UTC_TEXT_TIMES),
             .planned.nested = stmt->param_types[i].bound.nested};
     stmt->parse.param_types = stmt->language ? NULL : stmt->param_types;
 }

@@ -73,7 +73,7 @@ void sdb__resolve_values_types(struct resolver *r, struct select *values)
     const struct typing t = typing_of(r);
 
     if (values->is_standard && !values->is_stored && !values->before && values->values->next)
-        sdb__standard_columns(r->p, values);
+        sdb__standard_columns(&t, values);
     if (r->p->status == SDB_OK) sdb__type_values(&t, values);
 }
 
@@ -81,7 +81,7 @@ void sdb__resolve_compound_types(struct resolver *r, struct select *last)
 {
     const struct typing t = typing_of(r);
 
-    if (r->p->is_standard && last->before) sdb__standard_columns(r->p, last);
+    if (r->p->is_standard && last->before) sdb__standard_columns(&t, last);
     if (r->p->status == SDB_OK) sdb__type_compound(&t, last);
     if (r->p->status == SDB_OK) sdb__type_param_columns(r->p, last);
     if (last->before) sdb__type_compound_member_order(r->p, last);

@@ -6,6 +6,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/text/timestamp.h"
 #include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
@@ -54,7 +55,7 @@ static size_t significant_digits(const char *text, size_t size, char *out, size_
     return count;
 }
 
-bool sdb__exceeds_real(const struct value *v)
+static bool exceeds_real(const struct value *v)
 {
     enum { DIGITS_MAX = 17 };
     const int64_t exact_max = INT64_C(1) << 53;
@@ -73,4 +74,13 @@ bool sdb__exceeds_real(const struct value *v)
 
     return significant_digits(printed, (size_t)size, kept, DIGITS_MAX) != count ||
            memcmp(given, kept, count) != 0;
+}
+
+enum value_excess sdb__value_excess(const struct value *v)
+{
+    struct timestamp time;
+
+    if (v->type == VALUE_TEXT && sdb__timestamp_parse(v->data, v->size, TIMESTAMP_EXACT, &time))
+        return time.has_offset ? EXCESS_ZONE : EXCESS_NONE;
+    return exceeds_real(v) ? EXCESS_DIGITS : EXCESS_NONE;
 }

@@ -6,7 +6,7 @@
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 /* What is kept as it was bound. */
-enum { KEEPS_ZONE = 1, KEEPS_TEXT = 2, KEEPS_LONG_NUMBER = 4 };
+enum { KEEPS_ZONE = 1, KEEPS_TEXT = 2, KEEPS_EXCESS = 4 };
 
 /* Whether a call that is not yet resolved may return the argument `arg`. */
 static bool returns_argument(const struct expr *call, const struct item *arg, unsigned position)
@@ -27,7 +27,10 @@ static void keep_bound_values(struct parse *p, struct expr *x, unsigned keeps,
         const unsigned type =
             keeps & (KEEPS_ZONE | KEEPS_TEXT) ? sdb__param_bound_type(p, x) : STRICT_NONE;
 
-        x->is_output = keeps & KEEPS_LONG_NUMBER;
+        x->is_output = keeps & KEEPS_EXCESS;
+        if (p->param_types->drops_zone &&
+            strict_is_datetime(strict_of(type ? type : sdb__param_spelled_type(p, x))))
+            return;
         if (type ? type == STRICT_TIMESTAMPTZ && keeps & KEEPS_ZONE
                  : keeps & KEEPS_TEXT && sdb__param_is_text(p, x))
             x->is_standard = false;
@@ -49,7 +52,7 @@ void sdb__type_stored_params(struct parse *p, struct expr *x, enum strict_type t
     else if (type == STRICT_DECIMAL || type == STRICT_INTEGER)
         keep_bound_values(p, x, 0, KEEPS_TEXT);
     else if (type == STRICT_NONE || type == STRICT_ANY || type == STRICT_BLOB)
-        keep_bound_values(p, x, 0, KEEPS_ZONE | KEEPS_LONG_NUMBER);
+        keep_bound_values(p, x, 0, KEEPS_ZONE | KEEPS_EXCESS);
 }
 
 void sdb__type_passed_params(struct parse *p, const struct items *results)
@@ -96,5 +99,5 @@ void sdb__type_returned_params(struct parse *p, const struct select *core)
         return;
     for (const struct item *i = core->result.first; i; i = i->next)
         if (!sdb__choice_may_be_read(core, i, place++))
-            keep_bound_values(p, i->expr, 0, KEEPS_LONG_NUMBER);
+            keep_bound_values(p, i->expr, 0, KEEPS_EXCESS);
 }

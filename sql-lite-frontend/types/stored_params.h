@@ -17,8 +17,8 @@ void sdb__type_stored_params(struct parse *p, struct expr *x, enum strict_type t
 /* For the results of any subquery. In a write, they may reach a text column. */
 void sdb__type_passed_params(struct parse *p, const struct items *results);
 /*
- * For the results of a query. Beside a real, bound text with too many digits for one stays text,
- * which sorts after all numbers. So it does that only in a result that nothing else reads.
+ * For the results of a query. Bound text with too many digits for a real, or with a zone, stays
+ * text, which sorts in another order. So it does that only where nothing reads the result.
  */
 void sdb__type_returned_params(struct parse *p, const struct select *core);
 /* Whether result number `place`, from 0, is a CASE or call that its select may sort or compare. */

@@ -151,12 +151,12 @@ void sdb__type_defer_error(struct parse *p, struct expr *x)
     *x = (struct expr){.kind = EXPR_VALUE, .value = value_null(), .at = x->at};
 }
 
-static bool use_bound_width(struct param_type *param)
+static bool use_bound_excess(struct param_type *param, enum value_excess excess)
 {
     if (!param || use_bound_type(param)) return false;
-    param->plan_needs_width = true;
-    param->was_too_wide = sdb__exceeds_real(param->value);
-    return param->was_too_wide;
+    param->plan_needs_excess = true;
+    param->planned_excess = (uint8_t)sdb__value_excess(param->value);
+    return param->planned_excess == excess;
 }
 
 static enum strict_type use_bound_spelling(struct param_type *param)
@@ -166,14 +166,14 @@ static enum strict_type use_bound_spelling(struct param_type *param)
     return (enum strict_type)param->planned_spelling;
 }
 
-bool sdb__param_exceeds_real(struct parse *p, const struct expr *x)
+bool sdb__param_has(struct parse *p, const struct expr *x, enum value_excess excess)
 {
-    return use_bound_width(find_literal_param(p, x));
+    return use_bound_excess(find_literal_param(p, x), excess);
 }
 
 static bool needs_decimal(struct param_type *param)
 {
-    if (!use_bound_width(param)) return false;
+    if (!use_bound_excess(param, EXCESS_DIGITS)) return false;
     const enum strict_type spelled = use_bound_spelling(param);
 
     return spelled == STRICT_DECIMAL || spelled == STRICT_REAL;
@@ -295,6 +295,9 @@ void sdb__type_plain_param(struct parse *p, struct expr **at, struct strict type
     } else if (storage == VALUE_TEXT) {
         const struct strict spelled = strict_of(sdb__expr_spelled_type(p, *at));
 
+        if (spelled.type == STRICT_TIMESTAMP && type.type != STRICT_TIMESTAMPTZ &&
+            (*at)->is_output && !param->drops_zone && sdb__param_has(p, *at, EXCESS_ZONE))
+            return;
         if (strict_is_datetime(type) && strict_is_datetime(spelled))
             sdb__expr_coerce(p, at, spelled);
         else if (strict_is_own(type) && type.type != STRICT_JSON && !strict_is_nested(type) &&

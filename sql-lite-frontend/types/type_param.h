@@ -34,17 +34,20 @@ struct param_type {
     uint8_t planned_spelling;  /* what sdb__spelled_type returned for it */
     uint8_t storages_needed;   /* the plan tells these classes from all others: 1 << value_type */
     bool plan_needs_type, plan_needs_spelling, plan_needs_places;
-    bool plan_needs_width, was_too_wide; /* what sdb__exceeds_real returned for it */
+    bool plan_needs_excess;
+    uint8_t planned_excess;    /* what sdb__value_excess returned for it */
     bool is_unbound;           /* the plan is the first, which is made before anything is bound */
     bool plan_is_incomplete;   /* see sdb__type_defer_error */
     bool is_plain;             /* it stands for no literal: the behavior plain_parameters */
+    bool drops_zone;           /* the behavior utc_text_times */
 };
 
 /* The type that a text spells, or STRICT_TEXT. Any other value has STRICT_NONE. */
 enum strict_type sdb__spelled_type(const struct value *v);
 
-/* Whether a real would lose digits of an integer, or of the number that a text spells. */
-bool sdb__exceeds_real(const struct value *v);
+/* What a value has that a real, or a TIMESTAMP, would lose. Text counts as what it spells. */
+enum value_excess { EXCESS_NONE, EXCESS_DIGITS, EXCESS_ZONE };
+enum value_excess sdb__value_excess(const struct value *v);
 
 static inline bool is_spelled_number(enum strict_type spelled)
 {
@@ -61,7 +64,7 @@ static inline bool param_type_has_changed(const struct param_type *param)
            (param->plan_needs_places && bound->places != planned->places) ||
            (bound->storage != planned->storage &&
             param->storages_needed & (1U << bound->storage | 1U << planned->storage)) ||
-           (param->plan_needs_width && sdb__exceeds_real(param->value) != param->was_too_wide) ||
+           (param->plan_needs_excess && sdb__value_excess(param->value) != param->planned_excess) ||
            (param->plan_needs_spelling &&
             sdb__spelled_type(param->value) != param->planned_spelling);
 }
@@ -78,8 +81,8 @@ void sdb__type_param_storage(struct parse *p, struct expr *x);
 void sdb__type_param_as_literal(struct parse *p, struct expr *x);
 /* Whether `x` is a parameter that is bound to text. Other values do not change the plan. */
 bool sdb__param_is_text(struct parse *p, const struct expr *x);
-/* Whether `x` is a parameter without a type whose value a real cannot hold. */
-bool sdb__param_exceeds_real(struct parse *p, const struct expr *x);
+/* Whether `x` is a parameter without a type whose value has that excess. */
+bool sdb__param_has(struct parse *p, const struct expr *x, enum value_excess excess);
 /* Whether `x`, or any parameter if it is NULL, spells a number that no integer or real holds. */
 bool sdb__params_need_decimal(struct parse *p, const struct expr *x);
 /* sdb__param_is_text for NULL. The first plan gets false, and the first step plans again. */

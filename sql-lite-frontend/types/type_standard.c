@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/bound_numbers.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/types/type_text_number.h"
@@ -61,60 +62,15 @@ static void strengthen_integer(struct parse *p, struct expr **at)
         *at = sdb__expr_plain_cast(p, *at, AFFINITY_INTEGER);
 }
 
-static bool is_no_param(void *context, struct expr *x)
-{
-    (void)context;
-    return x->kind != EXPR_PARAM;
-}
-
-/* Where text stands beside numbers. */
-enum meeting { IN_COMPOUND, IN_CHOICE, IN_ORDERING };
-
-/* Whether `x` may return bound text of another expression, or of a subquery. */
-static bool may_pass_bound_text(const struct parse *p, struct expr *x)
-{
-    if (!p->param_types || x->kind == EXPR_PARAM || certain_type(x) != STRICT_TEXT) return false;
-    return (x->kind == EXPR_COLUMN && strict_is_weak(x->strict)) ||
-           !sdb__expr_walk_deep(x, is_no_param, NULL);
-}
-
-/* A column of a subquery may pass on any parameter. */
-static bool is_no_long_decimal(void *p, struct expr *x)
-{
-    if (x->kind == EXPR_COLUMN && strict_is_weak(x->strict))
-        return !sdb__params_need_decimal(p, NULL);
-    return x->kind != EXPR_PARAM || !sdb__params_need_decimal(p, x);
-}
-
-/*
- * In coalesce(nullif(?, ''), 0), only the value tells whether the text is an integer. If a slot has
- * such text, all text is read as the number that it spells, and this returns true.
- */
-static bool read_passed_numbers(struct parse *p, struct expr **const *slots, size_t count,
-                                enum meeting meeting)
-{
-    size_t first = 0;
-
-    while (first < count && !may_pass_bound_text(p, *slots[first])) first++;
-    if (first == count) return false;
-    for (size_t i = 0; i < count; i++) {
-        if (may_pass_bound_text(p, *slots[i]) || (*slots[i])->kind == EXPR_PARAM)
-            sdb__operand_convert(p, slots[i], strict_of(STRICT_REAL),
-                                 meeting == IN_ORDERING ? OPERAND_REFUSED : OPERAND_ACCEPTED);
-        else
-            sdb__expr_coerce(p, slots[i], strict_of(STRICT_INTEGER));
-    }
-    return true;
-}
-
 /*
  * Text beside numbers makes them text in a compound, and becomes a number everywhere else. A choice
  * with a parameter, such as coalesce(n, ?), is left alone unless its text is known to convert.
  */
-static struct strict unify_plain_types(struct parse *p, struct expr **const *slots, size_t count,
-                                       enum meeting meeting)
+static struct strict unify_plain_types(const struct typing *t, struct expr **const *slots,
+                                       size_t count, enum meeting meeting)
 {
-    const struct strict computed_decimal = {.type = STRICT_DECIMAL, .flags = DECIMAL_COMPUTED};
+    struct parse *p = t->p;
+    const bool scales = !legacy_has(t->legacy, LEGACY_OWN_DECIMAL_SCALE);
     const bool is_compound = meeting == IN_COMPOUND;
     const unsigned numbers = 1U << STRICT_INTEGER | 1U << STRICT_REAL, text = 1U << STRICT_TEXT;
     unsigned seen = 0;
@@ -135,34 +91,25 @@ static struct strict unify_plain_types(struct parse *p, struct expr **const *slo
         if (!expr_is_null_literal(*slots[i])) seen |= 1U << certain_type(*slots[i]);
     }
     for (size_t i = 0; i < count && seen & 1U << STRICT_DECIMAL; i++) /* none is a stored result */
-        if (is_compound || !sdb__expr_walk_deep(*slots[i], is_no_param, NULL))
+        if (scales && (is_compound || sdb__expr_has_param(*slots[i])))
             strengthen_integer(p, slots[i]);
     if (!(seen & (seen - 1))) return strict_of(STRICT_NONE);
     if (is_compound && seen & text) seen &= ~(1U << STRICT_DECIMAL | 1U << STRICT_BOOLEAN);
     if (seen & ~(numbers | text)) return strict_of(STRICT_NONE);
-    for (size_t i = 0; i < count && has_param && meeting == IN_CHOICE; i++)
+    for (size_t i = 0; i < count && has_param && meeting >= IN_CHOICE; i++)
         if (certain_type(*slots[i]) == STRICT_TEXT && !spells_number(p, *slots[i]))
             return strict_of(STRICT_NONE);
     type = strict_of(is_compound && seen & text  ? STRICT_TEXT
                      : seen & 1U << STRICT_REAL ? STRICT_REAL : STRICT_INTEGER);
-    /* A real must not round a bound number. Text would sort after all numbers, though. */
-    for (size_t i = 0; i < count && type.type == STRICT_REAL; i++)
-        if ((!(seen & text) || (*slots[i])->is_output) && sdb__param_exceeds_real(p, *slots[i]))
-            return strict_of(STRICT_NONE);
-    for (size_t i = 0; i < count && type.type == STRICT_INTEGER; i++)
-        if (may_pass_bound_text(p, *slots[i]) &&
-            !sdb__expr_walk_deep(*slots[i], is_no_long_decimal, p))
-            type = computed_decimal;
-    if (type.type == STRICT_INTEGER && read_passed_numbers(p, slots, count, meeting))
-        return strict_of(STRICT_NONE);
-    for (size_t i = 0; i < count && type.type == STRICT_INTEGER; i++)
-        if (is_bound_fraction(p, *slots[i])) type = computed_decimal;
+    if (type.type != STRICT_TEXT) type = sdb__bound_numbers_meet(p, slots, count, type, meeting);
     for (size_t i = 0; i < count; i++) sdb__expr_coerce(p, slots[i], type);
     return type;
 }
 
-void sdb__standard_columns(struct parse *p, struct select *last)
+void sdb__standard_columns(const struct typing *t, struct select *last)
 {
+    struct parse *p = t->p;
+
     for (unsigned column = 0; column < last->column_count && p->status == SDB_OK; column++) {
         size_t count = 0;
         struct expr ***slots = sdb__column_slots(p, last, column, &count);
@@ -170,7 +117,7 @@ void sdb__standard_columns(struct parse *p, struct select *last)
 
         for (size_t i = 0; i < count && !last->is_stored; i++)
             sdb__type_param_as_literal(p, *slots[i]);
-        type = unify_plain_types(p, slots, count, last->before ? IN_COMPOUND : IN_CHOICE);
+        type = unify_plain_types(t, slots, count, last->before ? IN_COMPOUND : IN_CHOICE);
         if (type.type) sdb__column_set_type(last, column, type);
     }
 }
@@ -207,7 +154,7 @@ static void convert_text_branches(const struct typing *t, struct expr **const *s
                                                          : certain_type(*slots[i]));
     type = strict_of(seen == 1U << STRICT_BOOLEAN ? STRICT_BOOLEAN : STRICT_DECIMAL);
     if ((seen & ~(1U << STRICT_INTEGER)) != 1U << type.type) return;
-    if (type.type == STRICT_DECIMAL && legacy_has(t->legacy, LEGACY_TEXT_BESIDE_DECIMALS)) return;
+    if (type.type == STRICT_DECIMAL && legacy_has(t->legacy, LEGACY_OWN_DECIMAL_SCALE)) return;
     for (size_t i = 0; i < count; i++)
         if (expr_is_text_literal(*slots[i]) && !sdb__literal_converts(p, *slots[i], type, &v))
             return;
@@ -230,8 +177,10 @@ static void unify_branches(const struct typing *t, struct expr *x)
         if (sdb__choice_returns(x, position++)) slots[count++] = &i->expr;
     if (x->right) slots[count++] = &x->right;
     convert_text_branches(t, slots, count);
-    (void)unify_plain_types(p, slots, count,
-                            sdb__expr_calls(x, " least greatest ") ? IN_ORDERING : IN_CHOICE);
+    (void)unify_plain_types(t, slots, count,
+                            sdb__expr_calls(x, " least greatest ")           ? IN_ORDERING
+                            : sdb__expr_calls(x, " coalesce ifnull nullif ") ? IN_PREFERENCE
+                                                                             : IN_CHOICE);
 }
 
 /* ---- comparisons -------------------------------------------------------------------------- */

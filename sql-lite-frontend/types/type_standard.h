@@ -19,7 +19,7 @@ void sdb__standard_result(const struct typing *t, struct expr *x, const struct e
 /* Makes the decimal literals in a list exact, and gives its parameters their types. */
 void sdb__standard_literals(struct parse *p, const struct items *list);
 /* Gives each column of a compound or of VALUES one of SQLite's types, where it has several. */
-void sdb__standard_columns(struct parse *p, struct select *last);
+void sdb__standard_columns(const struct typing *t, struct select *last);
 /* The conversions for a column of a standard table that need the static type of the value. */
 void sdb__standard_assignment(struct parse *p, struct expr **at, const struct column *column);
 /* The same for its unresolved DEFAULT or generated value. Returns `x` for any other table. */

@@ -48,7 +48,7 @@ START_TEST(the_option_takes_releases_and_names)
     GIVES(ENABLED, "NULL");
     DO(AS_0_4);
     GIVES("PRAGMA compatibility", "0.4.0");
-    GIVES("SELECT count(*) FROM pragma_legacy_behaviors WHERE enabled <> (releases LIKE '%0.4.0')",
+    GIVES("SELECT count(*) FROM pragma_legacy_behaviors WHERE enabled <> (releases LIKE '%4.0%')",
           "0");
     DO("PRAGMA compatibility = open_groups");
     GIVES(ENABLED, "open_groups");
@@ -98,7 +98,7 @@ START_TEST(one_behavior_brings_no_other)
     ck_assert_str_eq(with_bound("SELECT coalesce(?, 0)", NULL, "007"), "007");
     ck_assert_str_eq(with_bound("SELECT ? || ''", "BOOLEAN", "1"), "1");
     GIVES("SELECT coalesce('30', p) FROM t", "30.000");
-    DO("PRAGMA compatibility = text_beside_decimals");
+    DO("PRAGMA compatibility = own_decimal_scale");
     ck_assert_str_eq(with_bound("SELECT coalesce(?, 0)", NULL, "007"), "7");
     ck_assert_str_eq(with_bound("SELECT ? || ''", "BOOLEAN", "1"), "true");
     GIVES("SELECT coalesce('30', p) FROM t", "30");
@@ -122,6 +122,7 @@ START_TEST(an_integer_does_not_round_bound_text)
         (void)snprintf(text, sizeof text, "UPDATE t SET p = %s RETURNING p", values[i]);
         ck_assert_str_eq(with_bound(text, NULL, "9.99"), "9.990");
     }
+    ck_assert_str_eq(with_bound("SELECT typeof(coalesce(n, ?)) FROM t", NULL, "9.99"), "INTEGER");
     ck_assert_str_eq(with_bound("SELECT [?, 0][1]", NULL, "9.99"), "9.99");
     ck_assert_str_eq(with_bound("SELECT max(a) FROM (VALUES (?), (0)) AS v(a)", NULL, "9.99"),
                      "9.99");
@@ -138,6 +139,7 @@ START_TEST(a_real_does_not_round_a_long_bound_number)
         ck_assert_str_eq(with_bound("SELECT coalesce(?, x) FROM t", NULL, kept[i]), kept[i]);
     ck_assert_str_eq(with_bound("SELECT typeof(coalesce(?, x)) FROM t", NULL,
                                 "0.30000000000000004"), "DOUBLE");
+    ck_assert_str_eq(with_bound("SELECT greatest(?, x) FROM t", NULL, LONG_DECIMAL), LONG_DECIMAL);
     OK(sdb_stmt_prepare(sql, "SELECT coalesce(?, x) FROM t", SDB_SQL_WHOLE, &stmt, NULL));
     for (int64_t n = 5; n > 0; n = n == 5 ? (INT64_C(1) << 53) + 1 : 0) { /* one statement */
         OK(sdb_stmt_bind_int(stmt, 1, n));
@@ -216,6 +218,20 @@ START_TEST(a_text_column_keeps_the_zone_of_a_bound_time)
 }
 END_TEST
 
+START_TEST(a_timestamp_does_not_take_the_zone_of_bound_text)
+{
+    const char *choice = "SELECT coalesce(?, TIMESTAMP '2024-01-01')";
+    const char *write = "UPDATE t SET s = ? RETURNING s";
+
+    ck_assert_str_eq(with_bound(choice, NULL, ZONED), ZONED);
+    ck_assert_str_eq(with_bound("SELECT TIMESTAMP '2024-01-31 22:00' > coalesce(?, TIMESTAMP "
+                                "'2024-01-01')", NULL, ZONED), "1");
+    DO("PRAGMA compatibility = '0.5.0'");
+    ck_assert_str_eq(with_bound(choice, NULL, ZONED), "2024-01-31 21:30:00");
+    ck_assert_str_eq(with_bound(write, "TIMESTAMPTZ", ZONED), "2024-01-31 21:30:00");
+}
+END_TEST
+
 START_TEST(the_option_lets_a_cte_read_itself)
 {
     const char *query = "WITH t(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM t WHERE n < 3) "
@@ -272,6 +288,7 @@ int main(void)
     tcase_add_test(cases, a_long_bound_number_passes_whole_beside_an_integer);
     tcase_add_loop_test(cases, only_the_column_converts_bound_text, 0, 2);
     tcase_add_loop_test(cases, a_text_column_keeps_the_zone_of_a_bound_time, 0, 2);
+    tcase_add_test(cases, a_timestamp_does_not_take_the_zone_of_bound_text);
     tcase_add_test(cases, the_option_lets_a_cte_read_itself);
     tcase_add_test(cases, the_option_selects_the_standard_write_order);
     tcase_add_loop_test(cases, the_option_does_not_warn_of_stored_values, 0, 2);
