@@ -30,6 +30,7 @@ struct archiving {
     uint64_t end_lsn;       /* behind what is to be archived */
     const struct wal_statement *statement; /* or NULL */
     const struct wal_writer *writer;       /* for the file "begin"; or NULL */
+    struct cipher *writer_cipher;          /* of the writer in that file; or NULL */
     struct wal_header first; /* of the first segment that was looked at; number 0: none */
 };
 
@@ -95,7 +96,10 @@ static sdb_status copy_to(struct archiving *a, const char *path, struct wal_head
 
     if (a->statement) header.statement = *a->statement;
     sdb__wal_format_put_header(start, &header);
-    if (a->writer) sdb__wal_format_put_writer(start, a->writer);
+    if (a->writer) {
+        sdb__wal_format_put_writer(start, a->writer);
+        TRY(sdb__wal_format_seal_writer(start, a->writer_cipher));
+    }
     TRY(sdb__io_open(a->r.io, path, IO_OPEN_WRITE | IO_OPEN_CREATE, &file));
     status = sdb__io_truncate(file, 0); /* left by an attempt that a crash ended */
     if (status == SDB_OK) status = sdb__io_write(a->r.queue, file, start, sizeof start, 0);
@@ -268,6 +272,7 @@ sdb_status sdb__wal_archive_begin(struct wal *wal, uint64_t restored_ms,
 
     a.statement = statement;
     a.writer = writer;
+    a.writer_cipher = wal->identity.cipher;
     if (status == SDB_OK) status = write_mark(&a, "begin", header);
     return finish(&a, status);
 }
@@ -392,7 +397,7 @@ static sdb_status read_mark(struct archiving *a, const char *name, uint64_t log_
 }
 
 sdb_status sdb__wal_archive_writer(struct io *io, const sdb_allocator *allocator,
-                                   const char *archive, uint64_t log_id,
+                                   const char *archive, uint64_t log_id, struct cipher *cipher,
                                    struct wal_writer *out_writer)
 {
     struct wal_header header;
@@ -402,18 +407,22 @@ sdb_status sdb__wal_archive_writer(struct io *io, const sdb_allocator *allocator
 
     memset(out_writer, 0, sizeof *out_writer);
     if (status == SDB_OK) status = read_mark(&a, "begin", log_id, &header);
+    if (status == SDB_OK) status = sdb__wal_format_unseal_writer(a.r.window, cipher);
     if (status == SDB_OK) sdb__wal_format_get_writer(a.r.window, out_writer);
     sdb__wal_window_done(&a.r);
     return status == SDB_END ? SDB_OK : status;
 }
 
-static void note_writer(const uint8_t mark[WAL_SEGMENT_HEADER], struct wal_archived *log)
+/* The file "begin" is in the window. */
+static sdb_status note_writer(struct archiving *a, struct wal_archived *log)
 {
     struct wal_writer writer;
 
-    sdb__wal_format_get_writer(mark, &writer);
+    TRY(sdb__wal_format_unseal_writer(a->r.window, a->writer_cipher));
+    sdb__wal_format_get_writer(a->r.window, &writer);
     log->place = sdb__wal_place(writer.host, writer.path, writer.reference);
     log->succession = writer.succession;
+    return SDB_OK;
 }
 
 static sdb_status note_mark(struct archiving *a, bool is_end, struct wal_archived *log)
@@ -427,9 +436,8 @@ static sdb_status note_mark(struct archiving *a, bool is_end, struct wal_archive
     *(is_end ? &log->ended_ms : &log->begun_ms) = header.statement.time_ms;
     if (is_end) log->end_lsn = header.end_lsn;
     else log->restored_ms = header.restored_ms;
-    if (!is_end) note_writer(a->r.window, log);
     log->has_ended = is_end;
-    return SDB_OK;
+    return is_end ? SDB_OK : note_writer(a, log);
 }
 
 /* Completes what look_into has found for the listed database. */
@@ -482,7 +490,7 @@ static sdb_status list(struct listing *l)
 }
 
 static sdb_status list_logs(struct io *io, const sdb_allocator *allocator, const char *archive,
-                            const uint8_t database_id[16], bool lists_all,
+                            const uint8_t database_id[16], bool lists_all, struct cipher *cipher,
                             struct wal_archived **out_logs, size_t *out_count)
 {
     struct wal_identity identity = {.log_id = 0};
@@ -492,6 +500,7 @@ static sdb_status list_logs(struct io *io, const sdb_allocator *allocator, const
     memcpy(l.database_id, database_id, sizeof l.database_id);
     memcpy(identity.database_id, database_id, sizeof identity.database_id);
     status = begin(&l.a, io, allocator, archive, &identity, archive);
+    l.a.writer_cipher = cipher;
     if (status == SDB_OK) status = list(&l);
     sdb__wal_window_done(&l.a.r);
     if (status != SDB_OK) {
@@ -507,14 +516,15 @@ sdb_status sdb__wal_archive_list(struct io *io, const sdb_allocator *allocator,
                                  const char *archive, const uint8_t database_id[16],
                                  struct wal_archived **out_logs, size_t *out_count)
 {
-    return list_logs(io, allocator, archive, database_id, false, out_logs, out_count);
+    return list_logs(io, allocator, archive, database_id, false, NULL, out_logs, out_count);
 }
 
 sdb_status sdb__wal_archive_list_all(struct io *io, const sdb_allocator *allocator,
                                      const char *archive, const uint8_t database_id[16],
-                                     struct wal_archived **out_logs, size_t *out_count)
+                                     struct cipher *cipher, struct wal_archived **out_logs,
+                                     size_t *out_count)
 {
-    return list_logs(io, allocator, archive, database_id, true, out_logs, out_count);
+    return list_logs(io, allocator, archive, database_id, true, cipher, out_logs, out_count);
 }
 
 static sdb_status find_encrypted_record(struct wal_reader *r, bool *out_is_found)

@@ -25,9 +25,10 @@
 SDB_MUST_USE sdb_status sdb__wal_archive_begin(struct wal *wal, uint64_t restored_ms,
                                                const struct wal_statement *statement,
                                                const struct wal_writer *writer);
-/* Reads that writer back. Its path is empty if the log or its record is absent or damaged. */
+/* Reads that writer back. Its path is empty if it is absent, damaged, or needs another cipher. */
 SDB_MUST_USE sdb_status sdb__wal_archive_writer(struct io *io, const sdb_allocator *allocator,
                                                 const char *archive, uint64_t log_id,
+                                                struct cipher *cipher,
                                                 struct wal_writer *out_writer);
 /* Sets what the segments say that sdb__wal_trim archives from now on, in the same thread. */
 void sdb__wal_archive_state(struct wal *wal, const struct wal_statement *statement);
@@ -81,6 +82,7 @@ SDB_MUST_USE sdb_status sdb__wal_archive_list(struct io *io, const sdb_allocator
 SDB_MUST_USE sdb_status sdb__wal_archive_list_all(struct io *io, const sdb_allocator *allocator,
                                                   const char *archive,
                                                   const uint8_t database_id[16],
+                                                  struct cipher *cipher,
                                                   struct wal_archived **out_logs,
                                                   size_t *out_count);
 /* Whether a segment of an archived log begins with an encrypted record. */

@@ -18,6 +18,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/clock.h"
+#include "engine/base/status.h"
 #include "engine/io/cipher.h"
 
 static const char magic[8] = {'s', 'd', 'b', ' ', 'l', 'o', 'g', '\n'};
@@ -41,7 +42,8 @@ enum {
     AT_SUCCESSION = 112,
     AT_HOST = 120,
     AT_PATH = AT_HOST + WAL_HOST_BYTES,
-    AT_ZEROS = AT_PATH + WAL_WRITER_PATH_BYTES,
+    AT_WRITER_SEAL = AT_PATH + WAL_WRITER_PATH_BYTES,
+    AT_ZEROS = AT_WRITER_SEAL + SEAL_BYTES,
     AT_DIGEST = WAL_SEGMENT_HEADER - 8
 };
 
@@ -158,11 +160,41 @@ void sdb__wal_format_get_writer(const uint8_t from[WAL_SEGMENT_HEADER],
     const uint64_t succession = get_u64(from + AT_SUCCESSION);
 
     memset(out_writer, 0, sizeof *out_writer);
-    if (!from[AT_PATH] || from[AT_PATH - 1] || from[AT_ZEROS - 1]) return;
+    if (!from[AT_PATH] || from[AT_PATH - 1] || from[AT_WRITER_SEAL - 1]) return;
     out_writer->reference = get_u64(from + AT_REFERENCE);
     if (succession <= WAL_STARTS_ARCHIVE) out_writer->succession = (enum wal_succession)succession;
     memcpy(out_writer->host, from + AT_HOST, sizeof out_writer->host);
     memcpy(out_writer->path, from + AT_PATH, sizeof out_writer->path);
+}
+
+/* No record has this LSN. */
+static struct cipher_label writer_label(const uint8_t header[WAL_SEGMENT_HEADER])
+{
+    return (struct cipher_label){CIPHER_LOG, {get_u64(header + AT_LOG), UINT64_MAX}};
+}
+
+sdb_status sdb__wal_format_seal_writer(uint8_t header[WAL_SEGMENT_HEADER], struct cipher *cipher)
+{
+    const struct cipher_label label = writer_label(header);
+
+    TRY(cipher_seal(cipher, &label, header + AT_REFERENCE, AT_WRITER_SEAL - AT_REFERENCE));
+    put_u64(header + AT_DIGEST, sdb__digest(header, AT_DIGEST, 0));
+    return SDB_OK;
+}
+
+sdb_status sdb__wal_format_unseal_writer(uint8_t header[WAL_SEGMENT_HEADER], struct cipher *cipher)
+{
+    static const uint8_t no_seal[SEAL_BYTES];
+    const struct cipher_label label = writer_label(header);
+    const bool is_sealed = memcmp(header + AT_WRITER_SEAL, no_seal, sizeof no_seal) != 0;
+    const sdb_status status =
+        is_sealed == (cipher != NULL)
+            ? cipher_unseal(cipher, &label, header + AT_REFERENCE, AT_WRITER_SEAL - AT_REFERENCE)
+            : SDB_CORRUPT;
+
+    if (status != SDB_CORRUPT) return status;
+    memset(header + AT_REFERENCE, 0, AT_ZEROS - AT_REFERENCE);
+    return SDB_OK;
 }
 
 static uint64_t digest_of_text(const char *text)

@@ -94,6 +94,12 @@ void sdb__wal_format_put_writer(uint8_t to[WAL_SEGMENT_HEADER], const struct wal
 /* Reads it from a sound header. A malformed writer counts as not recorded. */
 void sdb__wal_format_get_writer(const uint8_t from[WAL_SEGMENT_HEADER],
                                 struct wal_writer *out_writer);
+/* Encrypts the writer in such a header, and renews the digest. Does nothing if `cipher` is NULL. */
+SDB_MUST_USE sdb_status sdb__wal_format_seal_writer(uint8_t header[WAL_SEGMENT_HEADER],
+                                                    struct cipher *cipher);
+/* The reverse, without the digest. Erases the writer unless `cipher`, or NULL, is what sealed it. */
+SDB_MUST_USE sdb_status sdb__wal_format_unseal_writer(uint8_t header[WAL_SEGMENT_HEADER],
+                                                      struct cipher *cipher);
 
 /*
  * Completes the record at `record`, whose payload is in its place: header, padding, checksum. `raw`

@@ -179,11 +179,22 @@ scene secret
 echo "a long passphrase for the test" >key
 if "$sdb" kv put e.sdb k a x --archive sealed --key-file key 2>/dev/null; then
     run "$sdb" archive list sealed
-    like "$status:$out" "0:* - *encrypted*/e.sdb" "an encrypted archive is listed without commits"
+    like "$status:$out" "0:* - *encrypted  -" "an encrypted archive is listed without commits"
+    is "$(cat sealed/*/begin | grep -ac 'e\.sdb')" 0 "and does not reveal its writer"
     run "$sdb" archive list sealed --commits
     like "$status:$err" "1:*is encrypted*" "which need its database"
     run "$sdb" archive list sealed e.sdb --key-file key
-    like "$status:$out" "0:* 1-2 *complete*" "and key"
+    like "$status:$out" "0:* 1-2 *complete*/e.sdb" "and key"
+    rm -r app.sdb* base.sdb archive
+    put app.sdb a --archive archive --key-file key
+    "$sdb" backup app.sdb base.sdb --key-file key >/dev/null
+    rm app.sdb && restore_to new.sdb --key-file key
+    put new.sdb b --archive archive --key-file key
+    restore_to staging.sdb --key-file key
+    put staging.sdb s --archive archive --key-file key
+    restore --key-file key
+    like "$status:$keys:$err" "$refusal/new.sdb on *staging.sdb on *(may be a copy)" \
+        "with the key, a restore tells a replacement from a copy"
 else
     skip "this build has no encryption"
 fi

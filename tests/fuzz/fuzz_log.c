@@ -156,8 +156,8 @@ static void try_archive(struct io *io, const struct wal_replay *expected, uint64
         must(replay.end_lsn == expected->end_lsn && replay.bodies == expected->bodies);
         must(state[1] == bytes);
         sdb__mem_free(&sdb__mem_default, logs);
-        must(sdb__wal_archive_list_all(io, &sdb__mem_default, "arch", identity.database_id, &logs,
-                                       &count) == SDB_OK);
+        must(sdb__wal_archive_list_all(io, &sdb__mem_default, "arch", identity.database_id, NULL,
+                                       &logs, &count) == SDB_OK);
         must(count == 1 && logs->features == 5 && logs->end_lsn == expected->end_lsn);
     }
     sdb__mem_free(&sdb__mem_default, logs);
@@ -170,6 +170,7 @@ static void try_writer(const uint8_t *data, size_t size)
     struct wal_writer writer, again;
 
     if (size) memcpy(header, data, size < sizeof header ? size : sizeof header);
+    must(sdb__wal_format_unseal_writer(header, NULL) == SDB_OK);
     sdb__wal_format_get_writer(header, &writer);
     must(memchr(writer.host, 0, sizeof writer.host) && memchr(writer.path, 0, sizeof writer.path));
     must(writer.succession <= WAL_STARTS_ARCHIVE);

@@ -20,6 +20,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/io/cipher.h"
 #include "engine/remote/rados/rados_io.h"
 #include "index/kv/core/database.h"
 #include "wal/wal_archive.h"
@@ -132,7 +133,8 @@ static sdb_status inquire(struct inquiry *q, const struct archive_link *link,
 {
     sdb_db *db = q->db;
 
-    TRY(sdb__wal_archive_writer(db->io, db->allocator, db->archive, db->history, &q->previous));
+    TRY(sdb__wal_archive_writer(db->io, db->allocator, db->archive, db->history,
+                                sdb__io_cipher(db->file), &q->previous));
     if (!q->previous.path[0]) {
         if (strcmp(link->location, db->archive) != 0) TRY(check_unused_archive(db, out_succession));
         if (*out_succession) return SDB_OK;

@@ -74,7 +74,7 @@ static sdb_status report_branch(struct lister *l, const struct timeline_log *fir
         branch->last_ms = log->last_ms;
     }
     TRY(sdb__wal_archive_writer(l->timeline.io, l->timeline.allocator, l->timeline.archive_folder,
-                                branch->history, &branch->writer));
+                                branch->history, l->timeline.cipher, &branch->writer));
     return l->listing->branch(l->listing->context, branch);
 }
 

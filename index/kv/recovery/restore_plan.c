@@ -464,7 +464,7 @@ void sdb__restore_plan_choices(struct timeline *timeline, restore_choice_fn fn, 
         if (timeline->archive_folder)
             ASIDE(sdb__wal_archive_writer(timeline->io, timeline->allocator,
                                           timeline->archive_folder, choice.history,
-                                          &choice.writer));
+                                          timeline->cipher, &choice.writer));
         fn(context, &choice);
     }
 }

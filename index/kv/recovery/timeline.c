@@ -325,7 +325,7 @@ static sdb_status list_logs(struct timeline *timeline)
     if (timeline->archive_folder) {
         const sdb_status status =
             sdb__wal_archive_list_all(timeline->io, timeline->allocator, timeline->archive_folder,
-                                      backup->database_id, &archived, &count);
+                                      backup->database_id, timeline->cipher, &archived, &count);
 
         if (status == SDB_NOTFOUND)
             return FAIL(status, "there is no archive %s", timeline->archive_folder);

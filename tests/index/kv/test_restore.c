@@ -441,7 +441,8 @@ START_TEST(features_of_the_log_are_set_or_refused)
     OK(sdb__db_need_feature(db, feature));
     commit_many(5);
     OK(sdb__wal_archive_list_all(io, &sdb__mem_default, "arch",
-                                 sdb__pager_superblock(db->pager)->database_id, &logs, &count));
+                                 sdb__pager_superblock(db->pager)->database_id, NULL, &logs,
+                                 &count));
     ck_assert(count == 1 && logs->begun_ms && !logs->has_ended && !logs->features);
     sdb__mem_free(&sdb__mem_default, logs);
     OK(sdb_close(db));
