@@ -11,19 +11,29 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/io/cipher.h"
 #include "index/kv/core/shipping_owner.h"
+#include "index/kv/core/unlock.h"
 
 #define WRITER_KEY "writer"
 
-/* *out_path is empty if the object is absent or too long. */
-static sdb_status read_writer_path(struct bucket *bucket, struct file_path *out_path)
+/* A log object's label is a MAC, so it differs from this one. */
+static const struct cipher_label writer_path_label = {.purpose = CIPHER_ARCHIVE};
+
+/* *out_path is empty if the object is absent or too long, or does not decrypt. */
+static sdb_status read_writer_path(struct bucket *bucket, struct cipher *cipher,
+                                   struct file_path *out_path)
 {
     struct object_read read = {.size = sizeof out_path->text - 1, .memory = out_path->text};
-    const sdb_status status =
-        bucket->store->ops->get(bucket->store, WRITER_KEY, &read, &bucket->cancel);
+    sdb_status status = bucket->store->ops->get(bucket->store, WRITER_KEY, &read, &bucket->cancel);
+    size_t length = 0;
 
-    out_path->text[status == SDB_OK && read.done == read.info.size ? read.done : 0] = '\0';
-    return status == SDB_NOTFOUND ? SDB_OK : status;
+    if (status == SDB_OK && read.done == read.info.size && read.done > cipher_overhead(cipher)) {
+        length = read.done - cipher_overhead(cipher);
+        status = cipher_unseal(cipher, &writer_path_label, (uint8_t *)out_path->text, length);
+    }
+    out_path->text[status == SDB_OK ? length : 0] = '\0';
+    return status == SDB_NOTFOUND || status == SDB_CORRUPT ? SDB_OK : status;
 }
 
 /* SDB_OK if the database at `path` wrote `head`. */
@@ -47,7 +57,7 @@ sdb_status sdb__archive_expect_writer_gone(const struct archive *archive, struct
 {
     struct file_path path;
 
-    TRY(read_writer_path(bucket, &path));
+    TRY(read_writer_path(bucket, sdb__db_cipher(archive->db), &path));
     if (path.text[0] != '/' || strcmp(path.text, archive->path) == 0 ||
         MUTANT(copy_takes_over_archive))
         return SDB_OK;
@@ -64,12 +74,30 @@ sdb_status sdb__archive_expect_writer_gone(const struct archive *archive, struct
     return SDB_OK;
 }
 
+/* A bucket's policy may deny every PUT that lacks If-None-Match. */
+static sdb_status create_writer_object(struct bucket *bucket, const char *data, size_t size)
+{
+    return bucket->store->ops->put(bucket->store, WRITER_KEY, data, size, OBJECT_CREATE,
+                                   &bucket->cancel);
+}
+
 sdb_status sdb__archive_record_writer_path(const struct archive *archive, struct bucket *bucket)
 {
+    struct cipher *cipher = sdb__db_cipher(archive->db);
+    const size_t length = strlen(archive->path), size = length + cipher_overhead(cipher);
     struct file_path path;
 
-    TRY(read_writer_path(bucket, &path));
+    TRY(read_writer_path(bucket, cipher, &path));
     if (strcmp(path.text, archive->path) == 0) return SDB_OK;
-    return bucket->store->ops->put(bucket->store, WRITER_KEY, archive->path, strlen(archive->path),
-                                   OBJECT_REPLACE, &bucket->cancel);
+    if (size >= sizeof path.text)
+        return FAIL(SDB_LIMIT, "the path %.100s... is too long for an archive", archive->path);
+    memcpy(path.text, archive->path, length);
+    TRY(cipher_seal(cipher, &writer_path_label, (uint8_t *)path.text, length));
+    const sdb_status status = create_writer_object(bucket, path.text, size);
+
+    if (status != SDB_EXISTS) return status;
+    TRY(bucket->store->ops->remove(bucket->store, WRITER_KEY, &bucket->cancel));
+    const sdb_status again = create_writer_object(bucket, path.text, size);
+
+    return again == SDB_EXISTS ? SDB_OK : again; /* another writer has started meanwhile */
 }

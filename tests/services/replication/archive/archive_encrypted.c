@@ -43,6 +43,8 @@ START_TEST(an_encrypted_archive_is_followed_and_restored_only_with_the_key)
     ship_steps(&writer, 1);
     MUST(machine_close(&writer));
     ck_assert(!bucket_has(marker));
+    last = memory_bucket_at(&test_bucket, "writer", 0);
+    ck_assert_ptr_null(memmem(last->data, last->size, "/writer", strlen("/writer")));
 
     start_with_key(&replica, "replica", SDB_ARCHIVE_FOLLOW, key);
     ck_assert_uint_eq(steps_in(replica.db), 4);
@@ -51,6 +53,7 @@ START_TEST(an_encrypted_archive_is_followed_and_restored_only_with_the_key)
     EXPECT(machine_restore(&copy, &options), SDB_WRONG_KEY, "no key was given");
     options.encryption_key = copy.options.encryption_key = key;
     MUST(machine_restore(&copy, &options));
+    EXPECT(machine_open(&copy, SDB_ARCHIVE_WRITE), SDB_CONFLICT, "/writer, which still exists");
     MUST(sdb_open(copy.path, &copy.options, &copy.db));
     ck_assert_uint_eq(steps_in(copy.db), 4);
     MUST(machine_close(&copy));

@@ -300,6 +300,7 @@ START_TEST(restored_copy_writes_only_once_its_original_is_gone)
     MUST(machine_close(&original));
     EXPECT(machine_open(&heir, SDB_ARCHIVE_WRITE), SDB_CONFLICT, "/a, which still exists");
     ck_assert_int_eq(unlink(original.path), 0);
+    heir.client.denies_replace = true;
     MUST(machine_open(&heir, SDB_ARCHIVE_WRITE));
     ship_steps(&heir, 1);
     MUST(machine_close(&heir));

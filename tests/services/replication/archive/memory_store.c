@@ -118,7 +118,9 @@ static sdb_status put_object(struct object_store *store, const char *key, const 
     if (client->fails_checkpoints && strncmp(key, "checkpoints/", 12) == 0)
         return FAIL(SDB_PEER, "%s/%s: the store has an internal error", store->url, key);
     pthread_mutex_lock(&bucket->mutex);
-    if (mode == OBJECT_CREATE && !client->ignores_create && find(bucket, key))
+    if (mode == OBJECT_REPLACE && client->denies_replace)
+        status = FAIL(SDB_DENIED, "PUT %s: the policy requires If-None-Match", key);
+    else if (mode == OBJECT_CREATE && !client->ignores_create && find(bucket, key))
         status = FAIL(SDB_EXISTS, "%s/%s already exists", store->url, key);
     else
         store_copy(bucket, key, data, size);

@@ -28,6 +28,7 @@ struct memory_client {
     struct memory_bucket *bucket;
     _Atomic bool is_down;
     _Atomic bool ignores_create; /* OBJECT_CREATE replaces */
+    _Atomic bool denies_replace; /* OBJECT_REPLACE fails, as under a bucket policy */
     _Atomic int lost_replies;    /* this many PUTs take effect, and then fail */
     _Atomic int puts_left;       /* if it is not negative: the client goes down after this many */
     _Atomic bool fails_checkpoints;
