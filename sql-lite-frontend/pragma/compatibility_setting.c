@@ -3,7 +3,14 @@
 #include "sql-lite-frontend/pragma/compatibility_setting.h"
 
 #include "engine/base/status.h"
+#include "index/kv/core/database.h"
 #include "sql-lite-frontend/schema/connection.h"
+
+void sdb__compatibility_share(const sdb_sql *sql, sdb_db *db)
+{
+    atomic_store(&db->adopts_legacy, true);
+    atomic_fetch_or(&db->legacy, sql->pragmas.legacy);
+}
 
 sdb_status sdb__compatibility_set(struct sdb_sql *sql, const char *name)
 {
@@ -12,6 +19,11 @@ sdb_status sdb__compatibility_set(struct sdb_sql *sql, const char *name)
     TRY(sdb__legacy_parse("compatibility", name ? name : "", &set));
     if (set != sql->pragmas.legacy) sql->settings++;
     sql->pragmas.legacy = set;
+    for (int place = 0; place < DATABASES_MOST; place++) {
+        sdb_db *db = sql->databases[place].db;
+
+        if (db && atomic_load(&db->adopts_legacy)) sdb__compatibility_share(sql, db);
+    }
     if (legacy(sql, LEGACY_STANDARD_WRITE_ORDER))
         (void)sdb_sql_feature(sql, SDB_FEATURE_STANDARD_ORDER, 1);
     return SDB_OK;

@@ -38,6 +38,17 @@ test('the option compatibility does not depend on the tables of the file', t => 
     5);
 });
 
+test('the option compatibility reaches the handle of the file', t => {
+  for (const [compatibility, expected] of [[undefined, 1], ['0.4.0', 20000]]) {
+    const db = open(t, newPath(), { compatibility }).exec('PRAGMA synchronous = FULL');
+    const keys = db.keyspace('k').put('first', ''), stream = db.changes();
+    db.runTransaction(() => {
+      for (let i = 0; i < 20000; i++) keys.put('key', 'a value long enough to cause a compaction');
+    });
+    equal([...stream].flatMap(part => part.changes).length, expected);
+  }
+});
+
 test('with 0.3, an Int8Array is bytes, and other floats keep their size', async t => {
   const db = open(t, newPath(), { compatibility: '0.3' }), floats = Float32Array.of(3, 4);
   const sql = "SELECT l2_distance(?, '[0,0]')";

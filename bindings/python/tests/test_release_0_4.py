@@ -33,6 +33,22 @@ class Release04Test(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         db = self.connect(compatibility="0.3")
         self.assertEqual(db.execute("SELECT ? / 2", [Decimal(7)]).fetchall(), [(3,)])
 
+    def test_option_reaches_the_shared_handle(self):
+        def count_streamed(db):
+            keys = db.keyspace("k")
+            stream = db.changes("k", wait=0)
+            db.execute("PRAGMA synchronous = FULL")
+            db.execute("BEGIN")
+            for _ in range(20000):
+                keys["key"] = "a value long enough to cause a compaction of the writes"
+            db.commit()
+            return sum(len(commit.changes) for commit in stream)
+
+        self.assertEqual(count_streamed(self.db), 1)
+        self.assertEqual(count_streamed(self.connect(compatibility="0.4.0")), 20000)
+        self.assertEqual(count_streamed(self.db), 20000)
+        self.assertEqual(self.value("PRAGMA compatibility"), "0.4")
+
     def test_option_gives_no_warnings(self):
         query = "CREATE TABLE IF NOT EXISTS t(id SERIAL)"
         for compatibility, count in ("0.4.0", 0), ("0.4", 1):

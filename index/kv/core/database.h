@@ -148,9 +148,9 @@ struct sdb_db {
     const sdb_allocator *allocator;
     sdb_options options; /* with defaults filled in */
     char *compatibility; /* the copy that options.compatibility points to, or NULL */
-    uint64_t legacy;     /* its set of behaviors (engine/legacy/behaviors.h) */
-    char *path;                    /* as the caller gave it, for messages */
-    char *real_path, *wal_folder;  /* resolved */
+    _Atomic uint64_t legacy;   /* its set of behaviors (engine/legacy/behaviors.h); only grows */
+    atomic_bool adopts_legacy; /* its SQL connections add their behaviors to that set */
+    char *path, *real_path, *wal_folder; /* `path` is as given, for messages; the others resolved */
     char *archive; /* folder that keeps segments of the log; NULL: none */
     sdb_breaker *archive_breaker; /* for checkpoints in the background, if there is an archive */
     bool archive_is_behind;       /* the last try has failed; under checkpoint_lock */

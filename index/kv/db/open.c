@@ -114,11 +114,15 @@ static char *with_suffix(const sdb_db *db, const char *suffix)
 
 static sdb_status keep_compatibility(sdb_db *db)
 {
+    uint64_t set;
+
     if (!db->options.compatibility) return SDB_OK;
     db->compatibility = sdb__mem_strdup(db->allocator, db->options.compatibility);
     db->options.compatibility = db->compatibility;
     if (!db->compatibility) return SDB_NOMEM;
-    return sdb__legacy_parse("options: compatibility", db->compatibility, &db->legacy);
+    TRY(sdb__legacy_parse("options: compatibility", db->compatibility, &set));
+    atomic_store(&db->legacy, set);
+    return SDB_OK;
 }
 
 sdb_status sdb__db_new(const char *path, const sdb_options *options, sdb_db **out_db)

@@ -174,6 +174,7 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     txn->hooks = NULL; /* a call on the ended transaction may have added one before it failed */
     txn->must_abort = false;
     txn->writes.indexed = !(flags & SDB_TXN_BATCH);
+    txn->writes.keeps_unread = flags && legacy_has(db->legacy, LEGACY_CHANGE_STREAMS);
     begin_reads(txn);
     if (db->host && flags && txn->has_snapshot) sdb__host_publish_writer(txn);
     status = db->guest ? sdb__guest_begin(txn, like) : SDB_OK;

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "engine/base/bloom.h"
-#include "engine/legacy/behaviors.h"
 #include "index/kv/read/read.h"
 
 /* Leaves alone the fields of txn_has_ended, which a late call may be reading. */
@@ -17,7 +16,6 @@ static void init_buffers(sdb_txn *txn)
     txn->cursors = txn->spare = txn->closed = NULL;
     txn->value = txn->before = (struct read_value){0};
     sdb__writes_init(&txn->writes, db->allocator, false);
-    txn->writes.keeps_unread = legacy_has(db->legacy, LEGACY_CHANGE_STREAMS);
     if (!db->is_memory)
         sdb__writes_may_spill(&txn->writes, db->pager, db->options.txn_memory_bytes,
                               &db->spilled_bytes);
