@@ -97,7 +97,7 @@ void sdb__wal_format_get_writer(const uint8_t from[WAL_SEGMENT_HEADER],
 /* Encrypts the writer in such a header, and renews the digest. Does nothing if `cipher` is NULL. */
 SDB_MUST_USE sdb_status sdb__wal_format_seal_writer(uint8_t header[WAL_SEGMENT_HEADER],
                                                     struct cipher *cipher);
-/* The reverse, without the digest. Erases the writer unless `cipher`, or NULL, is what sealed it. */
+/* The reverse, without the digest. Erases a writer that does not match `cipher`. */
 SDB_MUST_USE sdb_status sdb__wal_format_unseal_writer(uint8_t header[WAL_SEGMENT_HEADER],
                                                       struct cipher *cipher);
 

@@ -91,6 +91,16 @@ restore
 like "$status:$keys:$err" "$refusal" "a refreshed copy is not"
 is "$(printf '%s\n' "$err" | grep -c '^  --history')" 3 "and all histories are listed"
 
+scene trial
+mv app.sdb kept.sdb && restore_to app.sdb
+put app.sdb s && put app.sdb t
+mv kept.sdb app.sdb
+restore
+like "$status:$keys:$err" "$refusal" "a trial in the original's place is refused once that is back"
+put app.sdb c
+restore
+is "$status:$keys" "0:a b c" "and the original goes on"
+
 # ---- files that have replaced their original ----------------------------------------------------
 scene lost
 rm app.sdb app.sdb-archref && restore_to new.sdb
@@ -128,6 +138,23 @@ put app.sdb d --archive archive
 rm app.sdb
 restore
 is "$status:$keys" "0:a c d" "also after it is lost"
+
+scene folder
+cp -R "$work/folder" "$work/folder-copy" && cd "$work/folder-copy" || exit 1
+put app.sdb c --archive archive
+restore
+is "$status:$keys" "0:a b c" "a file that was copied with its archive is followed there"
+restore_to staging.sdb
+put staging.sdb s --archive archive
+restore
+like "$status:$keys:$err" "$refusal" "but its own copy is not"
+
+scene linked
+mkdir disk && cp app.sdb disk && rm app.sdb app.sdb-archref && ln -s disk/app.sdb app.sdb
+put app.sdb c --archive archive
+rm disk/app.sdb
+restore
+is "$status:$keys" "0:a b c" "a file that was moved and left a link behind is followed"
 
 scene own-archive
 "$sdb" restore base.sdb staging.sdb >/dev/null

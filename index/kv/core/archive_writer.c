@@ -76,12 +76,14 @@ static sdb_status describe_own_file(struct inquiry *q)
     return find_reference(q, q->own.path, &q->own.reference);
 }
 
-/* A file counts as gone if it is missing, or so damaged that it has no superblock. */
+/* A file counts as gone if it is missing, has no superblock, or is now a link to this one. */
 static sdb_status check_previous_file(struct inquiry *q, enum wal_succession *out_succession)
 {
+    const bool is_own = sdb__io_is_same_file(q->db->file, q->previous.path) ||
+                        MUTANT(copy_succeeds_original);
     uint64_t unused;
 
-    for (unsigned slot = 0; slot < SUPERBLOCK_SLOTS && !MUTANT(copy_succeeds_original); slot++) {
+    for (unsigned slot = 0; slot < SUPERBLOCK_SLOTS && !is_own; slot++) {
         const sdb_status status = load_slot(q, q->previous.path, slot, &unused);
 
         if (status == SDB_NOTFOUND || status == SDB_CORRUPT) break;

@@ -195,7 +195,9 @@ static bool has_left_place(const struct timeline_log *chosen, const struct timel
     if (wal_same_place(&chosen->original, &other->original)) return true;
     for (const struct timeline_log *log = chosen; log->parent; log = log->parent)
         if (!log->parent->original.path || wal_same_place(&log->parent->original, &other->original))
-            return other->last_ms <= first_write_ms(log);
+            return other->last_ms <= first_write_ms(log) &&
+                   (log->original.path != other->original.path ||
+                    log->archived.succession == WAL_SUCCEEDS_WRITER);
     return false;
 }
 

@@ -238,10 +238,11 @@ static sdb_status find_original(struct timeline *timeline)
 
     if (!link->database[0]) return SDB_OK;
     TRY(read_original(timeline, link->database));
-    if (timeline->original && !timeline->is_replaced) return SDB_OK;
-    return timeline->archive_folder && moved_path(link, timeline->archive_folder, moved)
-               ? read_original(timeline, moved)
-               : SDB_OK;
+    if (!timeline->archive_folder || !moved_path(link, timeline->archive_folder, moved) ||
+        strcmp(moved, link->database) == 0)
+        return SDB_OK;
+    timeline->moved_path = sdb__wal_place("", moved, 0).path;
+    return timeline->original && !timeline->is_replaced ? SDB_OK : read_original(timeline, moved);
 }
 
 /* The original's current log is complete in the archive if its own folder has nothing more. */

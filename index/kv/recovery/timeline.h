@@ -68,6 +68,7 @@ struct timeline {
     struct superblock *original;   /* of the file that was backed up, if it is still there */
     bool is_replaced;              /* `original` is of another database, which has its path now */
     char original_path[ARCHIVE_LINK_PATH_BYTES];
+    uint64_t moved_path; /* as in wal_place: its path if it has moved with the archive; or 0 */
 };
 
 /*

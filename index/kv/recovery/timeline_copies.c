@@ -4,7 +4,10 @@
  *
  * A log is the original's if one of these holds, and otherwise it is a copy's:
  *
- *   - It was written in the original's place (wal_writer.h).
+ *   - It was written in the original's place (wal_writer.h), unless it follows a restore that the
+ *     file in that place is older than.
+ *   - It follows a log of the original without a restore, in a copy of the folder that holds both
+ *     the file and this archive.
  *   - It follows a log of the original, and its writer found that file gone. The original's place
  *     is the new one from then on.
  *   - It follows a log of the original without a restore, and its writer is not recorded, as in
@@ -18,6 +21,11 @@
 #include "engine/base/mutant.h"
 #include "index/kv/recovery/timeline.h"
 
+static uint64_t path_of_backup(const struct timeline *timeline)
+{
+    return sdb__wal_place("", timeline->backup->archive.database, 0).path;
+}
+
 static bool follows_without_restore(const struct timeline_log *log, const struct timeline_log *root)
 {
     while (log && log != root && !log->is_restore) log = log->parent;
@@ -30,16 +38,16 @@ static struct wal_place place_of_backup(const struct timeline *timeline,
 {
     const struct timeline_log *root = timeline->logs, *end = root + timeline->count;
     const struct timeline_log *holder = sdb__timeline_find(timeline, timeline->backup->history);
-    const char *path = timeline->backup->archive.database;
+    const uint64_t path = path_of_backup(timeline);
 
     if (own) return own->archived.place;
     if (holder && holder->archived.place.path) return holder->archived.place;
     for (const struct timeline_log *log = root + 1; log < end; log++)
         if (log->archived.place.path &&
             ((!holder && log->parent == root && log->archived.succession == WAL_STARTS_ARCHIVE) ||
-             (!*path && follows_without_restore(log, root))))
+             ((!path || log->archived.place.path == path) && follows_without_restore(log, root))))
             return log->archived.place;
-    return sdb__wal_place("", path, 0);
+    return (struct wal_place){.path = path};
 }
 
 static void mark_logs_of_file(const struct timeline *timeline)
@@ -61,13 +69,39 @@ static bool original_stayed_behind(const struct timeline *timeline, const struct
            log->archived.previous == (file->log_id ? file->log_id : file->history);
 }
 
+/* True if a restored file has written the log at the original's path, but an older one is there. */
+static bool original_was_not_replaced(const struct timeline *timeline,
+                                      const struct timeline_log *log,
+                                      const struct timeline_log *parent)
+{
+    const struct superblock *file = timeline->original;
+
+    return file && !timeline->is_replaced && !file->is_backup && !file->lsn_skipped &&
+           (log->is_restore || parent->is_copy) && !log->is_in_original &&
+           log->archived.place.path == path_of_backup(timeline) &&
+           file->written_ms < log->archived.begun_ms;
+}
+
+/* Only on one host, since another one may have mounted the original's archive at that path. */
+static bool moved_with_archive(const struct timeline *timeline, const struct timeline_log *log,
+                               const struct timeline_log *parent)
+{
+    const struct wal_place *place = &log->archived.place, *before = &parent->original;
+
+    return place->path && place->path == timeline->moved_path && !log->is_restore &&
+           !parent->is_copy && before->path == path_of_backup(timeline) &&
+           (!before->host || before->host == place->host);
+}
+
 static bool continues_original(const struct timeline *timeline, const struct timeline_log *log,
                                const struct timeline_log *parent)
 {
     const struct wal_place *place = &log->archived.place;
 
     if (log->start_lsn > log->archived.first_lsn) return true; /* the backup was made in it */
-    if (place->path && wal_same_place(place, &parent->original)) return true;
+    if (place->path && wal_same_place(place, &parent->original))
+        return !original_was_not_replaced(timeline, log, parent);
+    if (moved_with_archive(timeline, log, parent)) return true;
     if (parent->is_copy || original_stayed_behind(timeline, log)) return false;
     if (place->path && parent->original.path)
         return log->archived.succession == WAL_SUCCEEDS_WRITER;
@@ -88,7 +122,7 @@ static void judge_writer(const struct timeline *timeline, struct timeline_log *l
      * The file at the backup's path may itself be a copy, if the original has moved away from there
      * or has that path on another host.
      */
-    const uint64_t path = sdb__wal_place("", timeline->backup->archive.database, 0).path;
+    const uint64_t path = path_of_backup(timeline);
 
     log->is_copy = !log->is_in_original || parent->original.path != path || place->path == path;
 }

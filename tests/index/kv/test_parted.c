@@ -324,6 +324,14 @@ static sdb_status change_writer(void *context, const char *log)
     return SDB_OK;
 }
 
+static void change_writer_of(uint64_t log_id, enum writer_change change)
+{
+    char name[17];
+
+    (void)snprintf(name, sizeof name, "%016llx", (unsigned long long)log_id);
+    OK(change_writer(&change, name));
+}
+
 static void change_writers(enum writer_change change)
 {
     OK(sdb__io_folder_list(io, "arch", change_writer, &change));
@@ -433,6 +441,33 @@ START_TEST(a_lost_database_whose_writer_is_not_recorded_is_replaced)
 }
 END_TEST
 
+/* The backup's log names no host, so any host's file at its path could be the original. */
+START_TEST(two_hosts_with_one_path_are_told_apart_after_an_unrecorded_writer)
+{
+    const sdb_restore_options o = to_commit(0);
+    const bool was_restored = _i;
+    const uint64_t old_log = write_original();
+
+    change_writers(NOT_RECORDED);
+    restore_to("staging.sdb");
+    if (was_restored) {
+        OK(sdb__io_remove(io, KV_PATH));
+        restore_to(KV_PATH);
+    }
+    const uint64_t original = write_to(KV_PATH);
+
+    ck_assert_uint_ne(original, old_log);
+    change_writer_of(original, OTHER_HOST);
+    OK(sdb__io_rename(io, "staging.sdb", KV_PATH));
+    last -= 5;
+    (void)write_to(KV_PATH);
+    OK(sdb__io_remove(io, KV_PATH));
+    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_INVALID, "two histories");
+    expect_nothing();
+    sdb__io_free(io);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("histories");
@@ -448,6 +483,8 @@ int main(void)
     tcase_add_loop_test(tcase, a_file_on_another_host_is_followed_only_on_request, 0, 4);
     tcase_add_loop_test(tcase, a_copy_whose_writer_is_not_recorded_is_not_followed, 0, 2);
     tcase_add_loop_test(tcase, a_lost_database_whose_writer_is_not_recorded_is_replaced, 0, 2);
+    tcase_add_loop_test(tcase, two_hosts_with_one_path_are_told_apart_after_an_unrecorded_writer, 0,
+                        2);
     suite_add_tcase(suite, tcase);
     return kv_main(suite);
 }
