@@ -49,6 +49,27 @@ class Release04Test(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         self.assertEqual(count_streamed(self.db), 20000)
         self.assertEqual(self.value("PRAGMA compatibility"), "0.4")
 
+    def test_option_reports_a_dropped_keyspace_as_no_conflict(self):
+        def error_of_commit(db, drop):
+            self.db.execute("CREATE TABLE IF NOT EXISTS t(a)")
+            keys = db.keyspace("k")
+            db.commit()
+            with self.assertRaises(sdb.OperationalError) as caught, db.transaction():
+                keys["key"] = ""
+                db.execute("INSERT INTO t VALUES (1)")
+                drop()
+            return type(caught.exception)
+
+        def drop_keyspace():
+            self.db.keyspace("k").drop()
+
+        self.assertIs(error_of_commit(self.connect(), drop_keyspace), sdb.ConflictError)
+        db = self.connect(compatibility="0.4.0")
+        self.assertIs(error_of_commit(db, drop_keyspace), sdb.OperationalError)
+        self.assertEqual(self.value("SELECT count(*) FROM t"), 0)
+        self.assertIs(error_of_commit(db, lambda: self.db.execute("DROP TABLE t")),
+                      sdb.ConflictError)
+
     def test_option_gives_no_warnings(self):
         query = "CREATE TABLE IF NOT EXISTS t(id SERIAL)"
         for compatibility, count in ("0.4.0", 0), ("0.4", 1):

@@ -271,8 +271,7 @@ static inline sdb_status tidy(sdb_db *db, bool has_written)
 
 sdb_status sdb__txn_lost_keyspace(const sdb_txn *txn)
 {
-    if (legacy_has(txn->db->legacy, LEGACY_DROPPED_KEYSPACE_STATUS) && !txn->owner)
-        return SDB_NOTFOUND;
+    if (legacy_has(txn->db->legacy, LEGACY_DROPPED_KEYSPACE_STATUS)) return SDB_NOTFOUND;
     if (txn->flags & SDB_TXN_BATCH)
         return sdb__status_add(SDB_BUSY, "not committed; open the keyspace again and retry");
     atomic_fetch_add_explicit(&txn->db->conflicts, 1, memory_order_relaxed);
