@@ -36,6 +36,7 @@
 #include "sql-lite-frontend/pragma/secure_delete.h"
 #include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "sql-lite-frontend/pragma/settings.h"
+#include "sql-lite-frontend/legacy/schema/early_chunks.h"
 #include "sql-lite-frontend/schema/chunks.h"
 
 /* ---- the schema --------------------------------------------------------------------------- */
@@ -115,6 +116,7 @@ sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark)
 {
     struct orphan_sweep sweep = {sql->schema, database, sql->databases[database].db, mark};
 
+    TRY(sdb__early_chunks_sweep(sweep.db, mark));
     if (is_swept(sql, database) || MUTANT(keyspace_of_nobody_stays)) return SDB_OK;
     TRY(sdb__schema_parse(sql->schema, NULL)); /* of a damaged one nothing is dropped */
     return sdb__sql_each_keyspace(sweep.db, drop_if_orphan, &sweep);

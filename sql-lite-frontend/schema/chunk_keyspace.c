@@ -6,8 +6,8 @@
  * schema entry names it, so that changes no schema and conflicts with no writer. Each writer of a
  * chunk requests the feature bit, which its commit stores.
  *
- * If that value is rolled back, the keyspace stays, empty. Release 0.5.0 takes its existence for a
- * sign of the bit, so it is dropped again if the file lacks that and nothing else is writing.
+ * Release 0.5.0 takes the keyspace for a sign of that bit, and would fill it without setting the
+ * bit. So a keyspace that is created before the bit is *early* (early_chunks.h).
  */
 #include <assert.h>
 #include <string.h>
@@ -18,8 +18,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/txn_features.h"
-#include "index/kv/core/txn_hook.h"
-#include "index/kv/db/content_features.h"
+#include "sql-lite-frontend/legacy/schema/early_chunks.h"
 #include "sql-lite-frontend/schema/chunks.h"
 
 void sdb__chunk_keyspace_name(const sdb_keyspace *rows, char out[SDB_KEYSPACE_NAME_MAX + 1])
@@ -65,58 +64,6 @@ static sdb_status read_inline_setting(sdb_txn *txn, bool *out_is_on)
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
-/* A chunk keyspace that was created before the file had the feature bit. */
-struct early_keyspace {
-    struct txn_hook hook; /* stays first */
-    sdb_db *db;
-    char name[SDB_KEYSPACE_NAME_MAX + 1];
-};
-
-/* A commit of chunks stores the bit first, and conflicts with the drop if it follows the check. */
-static sdb_status drop_unless_used(sdb_db *db, const char *name)
-{
-    sdb_keyspace *chunks;
-    uint32_t features;
-    sdb_status status;
-    sdb_txn *reader;
-
-    TRY(sdb_txn_begin(db, SDB_TXN_READ, &reader));
-    chunks = sdb__keyspace_find_seen(reader, name);
-    status = sdb__db_content_features(db, &features);
-    if (status == SDB_OK && chunks && !(features & FEATURE_SQL_CHUNKS))
-        status = sdb__keyspace_drop_unchanged(chunks, sdb__txn_sight(reader), SDB_DURABILITY_NONE);
-    sdb_txn_abort(reader);
-    return status;
-}
-
-static sdb_status notify_early_keyspace(struct txn_hook *hook, enum txn_hook_event event)
-{
-    struct early_keyspace *early = (struct early_keyspace *)hook;
-    sdb_db *db = early->db;
-
-    if (event != TXN_COMMITTED && event != TXN_ABORTED) return SDB_OK;
-    /* The drop would make another writer conflict. If it fails, the keyspace stays empty. */
-    if (sdb__db_has_no_other_writer(db)) ASIDE(drop_unless_used(db, early->name));
-    sdb__mem_free(sdb__db_allocator(db), early);
-    return SDB_OK;
-}
-
-/* Has the transaction's end look at the table's chunk keyspace, once for each table. */
-static sdb_status watch_early_keyspace(const struct chunked_row *row)
-{
-    const sdb_keyspace *rows = row->table->keyspace;
-    sdb_db *db = sdb__keyspace_db(rows);
-    struct early_keyspace *early;
-
-    if (sdb__txn_hook_find(row->txn, row->chunks)) return SDB_OK;
-    early = sdb__mem_alloc(sdb__db_allocator(db), sizeof *early);
-    if (!early) return SDB_NOMEM;
-    *early = (struct early_keyspace){.hook = {row->chunks, notify_early_keyspace, NULL}, .db = db};
-    sdb__chunk_keyspace_name(rows, early->name);
-    sdb__txn_hook_add(row->txn, &early->hook);
-    return SDB_OK;
-}
-
 static sdb_status create_chunk_keyspace(struct chunked_row *row)
 {
     sdb_db *db = sdb__keyspace_db(row->table->keyspace);
@@ -143,10 +90,11 @@ sdb_status sdb__chunks_prepare(struct chunked_row *row, bool *out_is_allowed)
     if (is_inline || !may_have_chunks(row)) return SDB_OK;
     TRY(sdb__txn_try_feature(row->txn, FEATURE_SQL_CHUNKS, out_is_allowed));
     if (!*out_is_allowed) return SDB_OK; /* a member or replica could not read chunks */
+    if (sdb__txn_pending_features(row->txn) & FEATURE_SQL_CHUNKS)
+        TRY(sdb__early_chunks_allow(row->txn, row->table->keyspace, out_is_allowed));
+    if (!*out_is_allowed) return SDB_OK;
     if (!row->chunks) row->chunks = sdb__chunk_keyspace(row->txn, row->table->keyspace);
-    if (!row->chunks) TRY(create_chunk_keyspace(row));
-    if (sdb__txn_pending_features(row->txn) & FEATURE_SQL_CHUNKS) TRY(watch_early_keyspace(row));
-    return SDB_OK;
+    return row->chunks ? SDB_OK : create_chunk_keyspace(row);
 }
 
 sdb_status sdb__keyspace_drop_with_chunks(sdb_keyspace *rows, sdb_durability durability)

@@ -76,7 +76,7 @@ void sdb__chunk_keyspace_name(const sdb_keyspace *rows, char out[SDB_KEYSPACE_NA
 /* The chunk keyspace that belongs to a table's keyspace, or NULL if there is none yet. */
 sdb_keyspace *sdb__chunk_keyspace(const sdb_txn *txn, const sdb_keyspace *rows);
 /*
- * Decides whether the row may get chunks. If so, it sets the file's feature bit, creates the
+ * Decides whether the row may get chunks. If so, it requests the feature bit, creates the
  * keyspace if necessary, and sets row->chunks. Otherwise values must stay in the record.
  */
 SDB_MUST_USE sdb_status sdb__chunks_prepare(struct chunked_row *row, bool *out_is_allowed);

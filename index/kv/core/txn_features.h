@@ -24,11 +24,6 @@ SDB_MUST_USE sdb_status sdb__txn_need_feature(sdb_txn *txn, uint32_t feature);
 SDB_MUST_USE sdb_status sdb__txn_try_feature(sdb_txn *txn, uint32_t feature, bool *out_is_granted);
 /* The bits that the commit would have to store. */
 uint32_t sdb__txn_pending_features(const sdb_txn *txn);
-/*
- * For a hook at the end of a transaction: whether this handle owns the file, which is not
- * replicated, and has no other transaction and no guest that may write. That can change at once.
- */
-bool sdb__db_has_no_other_writer(sdb_db *db);
 
 /* For the transaction itself, before its commit. */
 SDB_MUST_USE sdb_status sdb__txn_store_features(sdb_txn *txn);

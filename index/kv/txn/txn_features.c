@@ -5,7 +5,6 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/format_level.h"
-#include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/txn/txn.h"
 
@@ -62,17 +61,6 @@ sdb_status sdb__txn_try_feature(sdb_txn *txn, uint32_t feature, bool *out_is_gra
 uint32_t sdb__txn_pending_features(const sdb_txn *txn)
 {
     return txn->writes.features;
-}
-
-bool sdb__db_has_no_other_writer(sdb_db *db)
-{
-    if (db_is_guest(db) || db_is_replicated(db) || atomic_load(&db->transaction_count) > 1 ||
-        !sdb__share_hold_quietly(db))
-        return false;
-    const bool has_guest = db->host && sdb__host_has_writers(db->host);
-
-    sdb__share_release(db);
-    return !has_guest;
 }
 
 sdb_status sdb__txn_store_features(sdb_txn *txn)

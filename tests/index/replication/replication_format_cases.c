@@ -101,6 +101,9 @@ START_TEST(large_values_stay_in_their_rows_until_all_members_are_new)
     DO("UPDATE t SET a = 2");
     member_apply(g.follower);
     ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_5);
+    ck_assert_ptr_null(sdb__keyspace_by_name(g.follower->db, "sql/t/1+chunks")); /* the bit first */
+    DO("UPDATE t SET a = 3; UPDATE t SET a = 2");
+    member_apply(g.follower);
     ck_assert_ptr_nonnull(sdb__keyspace_by_name(g.follower->db, "sql/t/1+chunks"));
     sql = g.follower->sql;
     GIVES("SELECT a, b = hex(zeroblob(10000)) FROM t", "2|1");
@@ -250,6 +253,7 @@ START_TEST(a_format_is_in_use_only_from_its_commit)
     limit_to(READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
     DO("BEGIN; INSERT INTO t VALUES (1, zeroblob(5000)); ROLLBACK; INSERT INTO u VALUES (1, 2)");
     ck_assert_uint_lt(level_of_last_entry(), FORMAT_LEVEL_0_5);
+    ck_assert_ptr_null(sdb__keyspace_by_name(g.leader->db, "sql/t/1+chunks"));
     DO("BEGIN; INSERT INTO t VALUES (1, zeroblob(5000))");
     limit_to(READERS_REPLICAS, FORMAT_LEVEL_0_4);
     BALKS("COMMIT", "CONFLICT");

@@ -6,6 +6,8 @@
 #include "index/kv/core/format_level.h"
 #include "tests/sql/sql_fixture.h"
 
+#define CHUNKS_OF_T "sql/t/1+chunks"
+
 static const struct {
     const char *text;
     uint32_t feature;
@@ -70,7 +72,7 @@ START_TEST(only_a_commit_stores_the_bit)
     DO("ROLLBACK TO s; COMMIT");
     OK(sdb_checkpoint(owner));
     ck_assert_uint_eq(features_on_disk(), before);
-    if (!guest) ck_assert_ptr_null(sdb__keyspace_by_name(owner, "sql/t/1+chunks"));
+    ck_assert_ptr_null(sdb__keyspace_by_name(owner, CHUNKS_OF_T));
     DO("BEGIN");
     DO(text);
     DO("SAVEPOINT s; UPDATE t SET a = 'z' WHERE id = 1; ROLLBACK TO s; COMMIT");
@@ -143,6 +145,51 @@ START_TEST(a_rollback_leaves_the_chunks_of_another_writer)
 }
 END_TEST
 
+START_TEST(a_rollback_beside_another_transaction_leaves_no_chunk_keyspace)
+{
+    sdb_sql *other;
+
+    open_file(_i);
+    sdb_sql *sql = writer;
+
+    OK(sdb_sql_open(owner, NULL, &other));
+    DO("BEGIN; INSERT INTO t VALUES (2, zeroblob(5000))");
+    ck_assert_ptr_nonnull(sdb__keyspace_by_name(owner, CHUNKS_OF_T));
+    ck_assert_str_eq(sql_rows(other, "BEGIN; INSERT INTO t VALUES (3, zeroblob(6000))"), "");
+    DO("ROLLBACK");
+    ck_assert_str_eq(sql_rows(other, "SELECT length(a) FROM t WHERE id = 3; ROLLBACK"), "6000");
+    ck_assert_ptr_null(sdb__keyspace_by_name(owner, CHUNKS_OF_T));
+    ck_assert(!(features_on_disk() & FEATURE_SQL_CHUNKS));
+    sdb_sql_close(other);
+    close_file();
+}
+END_TEST
+
+/* A crash leaves it empty. Release 0.5.0 then fills it without setting the bit. */
+START_TEST(a_chunk_keyspace_without_the_bit_is_dropped_only_if_empty)
+{
+    const sdb_slice key = {"a chunk", 7};
+    sdb_keyspace *chunks;
+    sdb_slice value;
+    sdb_txn *reader;
+
+    open_file(false);
+    sdb_sql *sql = writer;
+
+    OK(sdb_keyspace_open(owner, CHUNKS_OF_T, 0, &chunks));
+    if (_i) OK(sdb_put(NULL, chunks, key, key));
+    DO("BEGIN; INSERT INTO t VALUES (2, zeroblob(5000)); ROLLBACK");
+    sdb_sql_close(writer);
+    OK(sdb_sql_open(owner, NULL, &writer));
+    ck_assert_int_eq(sdb__keyspace_by_name(owner, CHUNKS_OF_T) != NULL, _i);
+    ck_assert_int_eq((features_on_disk() & FEATURE_SQL_CHUNKS) != 0, _i);
+    OK(sdb_txn_begin(owner, SDB_TXN_READ, &reader));
+    if (_i) OK(sdb_get(reader, chunks, key, &value));
+    sdb_txn_abort(reader);
+    close_file();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("feature bits");
@@ -154,6 +201,9 @@ int main(void)
     tcase_add_loop_test(cases, the_request_outlasts_a_spill_and_a_compaction, 0, 2);
     tcase_add_loop_test(cases, a_prepared_transaction_stores_the_bit, 0, 2);
     tcase_add_loop_test(cases, a_rollback_leaves_the_chunks_of_another_writer, 0, 2);
+    tcase_add_loop_test(cases, a_rollback_beside_another_transaction_leaves_no_chunk_keyspace, 0,
+                        2);
+    tcase_add_loop_test(cases, a_chunk_keyspace_without_the_bit_is_dropped_only_if_empty, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
