@@ -279,7 +279,7 @@ sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t 
                     "be enforced until it is rebuilt: run REINDEX", index->name);
     TRY(sdb__entry_has(w, index, t->at, &has));
     if (has) TRY(make_key(w, index, w->row, number, &must_be_unique));
-    if (!must_be_unique || dump_relaxes_constraints(w)) return SDB_OK;
+    if (!must_be_unique || sdb__dump_relaxes_index(w, index)) return SDB_OK;
     if (index_has_old_time_key(index))
         return sdb__old_time_key_collides(w, index, number, own, out);
     if (own.size) { /* a row that keeps its key adds no duplicate */

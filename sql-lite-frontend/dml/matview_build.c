@@ -233,7 +233,7 @@ static sdb_status warn_of_wrong_results(struct sdb_stmt *stmt, const struct tabl
 
     if (status != SDB_INVALID) return status;
     (void)snprintf(what, sizeof what, "its results may be wrong: %s", sdb_errmsg());
-    sdb__dump_warn_unless_quiet(stmt->sql, view->name, what);
+    sdb__dump_warn(stmt->sql, view->name, what);
     return SDB_OK;
 }
 

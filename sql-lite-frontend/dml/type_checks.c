@@ -7,13 +7,13 @@
  * columns that it leaves alone. That keeps invalid rows usable after a copy from an older table.
  *
  * The dumps of SQLite and of earlier releases can hold such rows, and must load as they are.
- * They get a warning instead (legacy/dml/dump_rows.h).
+ * So must a script that copies such a table in any other way. They get a warning (dump_mode.h).
  */
 #include <stdio.h>
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
-#include "sql-lite-frontend/legacy/dml/dump_rows.h"
+#include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 
 static bool may_change_column(const struct changer *c, unsigned column)
@@ -58,9 +58,9 @@ sdb_status sdb__type_checks_run(struct writer *w)
         status = sdb__vector_column_check(column, &w->eval.texts, w->row[i]);
         if (status != SDB_END)
             TRY(status);
-        else if (dump_has_row_of(w))
-            sdb__dump_warn_unless_quiet(w->eval.run->sql, w->table->name,
-                                        "a vector column holds a value that is no such vector");
+        else if (sdb__dump_has_table(w->eval.run->sql, w->table))
+            sdb__dump_warn(w->eval.run->sql, w->table->name,
+                           "a vector column holds a value that is no such vector");
         else
             return refuse_checked_value(w, column);
     }

@@ -4,6 +4,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/schema/connection.h"
 
 void sdb__compatibility_share(const sdb_sql *sql, sdb_db *db)
@@ -37,4 +38,9 @@ bool sdb__compatibility_has(const sdb_sql *sql, enum legacy_behavior behavior)
 const char *sdb_sql_compatibility(const sdb_sql *sql)
 {
     return sdb__legacy_set_name(sql->pragmas.legacy);
+}
+
+bool sdb__compatibility_hides_warning(const sdb_sql *sql, const char *message)
+{
+    return legacy(sql, LEGACY_FEWER_WARNINGS) && !sdb__dump_is_warning(message);
 }

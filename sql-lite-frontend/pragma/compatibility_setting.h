@@ -16,5 +16,7 @@ SDB_MUST_USE sdb_status sdb__compatibility_set(sdb_sql *sql, const char *name);
 void sdb__compatibility_share(const sdb_sql *sql, sdb_db *db);
 /* legacy(), for callers that do not see the fields of a connection. */
 bool sdb__compatibility_has(const sdb_sql *sql, enum legacy_behavior behavior);
+/* Whether the drop-in library and the packages leave a statement's warning out. */
+bool sdb__compatibility_hides_warning(const sdb_sql *sql, const char *message);
 
 #endif

@@ -52,7 +52,7 @@ void shim_warn(void *db, const char *message)
 {
     struct warning_list *warnings = bridge_warnings(db);
 
-    if (sdb__compatibility_has(((sqlite3 *)db)->sql, LEGACY_FEWER_WARNINGS)) return;
+    if (sdb__compatibility_hides_warning(((sqlite3 *)db)->sql, message)) return;
     sqlite3_log(SQLITE_WARNING, "%s", message);
     if (!has_binding) return;
     warnings->allocator = &sdb__mem_default;

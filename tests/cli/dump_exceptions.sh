@@ -13,7 +13,13 @@ check()
     run "$sdb" a.sdb "BEGIN; $3; COMMIT"
     is "$status" 1 "$1: refused outside a dump"
     run "$sdb" a.sdb "pragma foreign_keys = no; begin; $3; COMMIT"
-    like "$status:$err" "0:*\"t\" is loaded as part of a dump*$2*" "$1: an old dump warns"
+    like "$status:$err" "0:*\"t\" is loaded as part of a dump*$2*loading_dump = OFF*" \
+        "$1: an old dump warns, and says how to get an error"
+    run "$sdb" b.sdb "PRAGMA foreign_keys = OFF; PRAGMA loading_dump = OFF; BEGIN; $3; COMMIT"
+    is "$status" 1 "$1: that advice works"
+    run "$sdb" :memory: "PRAGMA compatibility = fewer_warnings; PRAGMA foreign_keys = OFF;
+        BEGIN; $3"
+    like "$err" "*is loaded as part of a dump*" "$1: no setting hides the warning"
     "$sdb" a.sdb .dump >a.sql
     is "$(grep -c "^$declared" a.sql)" 1 "$1: a new dump states its need"
     grep -v foreign_keys a.sql >declared.sql
@@ -32,6 +38,43 @@ check "a vector" "vector column" "CREATE TABLE t(v VECTOR(3)); INSERT INTO t VAL
 check "gap filling" "fill gaps" "CREATE TABLE m(at TIMESTAMP) STRICT; CREATE MATERIALIZED VIEW t AS
     SELECT time_bucket_gapfill('1h', at, $ten', $ten') AS hour, count(*) FROM m GROUP BY 1"
 
+# check_0_4 NAME WARNING STATEMENTS: release 0.4.0 ran them, so they also load with its behaviors.
+check_0_4()
+{
+    check "$@"
+    run "$sdb" :memory: "PRAGMA compatibility = '0.4.0'; PRAGMA foreign_keys=OFF; BEGIN; $3; COMMIT"
+    like "$status:$err" "0:*$2*" "$1: loads with compatibility 0.4.0"
+}
+
+last="date(a, 'end of month')"
+days="INSERT INTO t VALUES('2024-01-01'); INSERT INTO t VALUES('2024-01-02')"
+check_0_4 "a difference of times" "fails a CHECK" "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP,
+    CHECK (b - a >= 0)) STRICT; INSERT INTO t VALUES($ten', '2024-01-02 10:00:00')"
+check_0_4 "a new modifier" "fails a CHECK" "CREATE TABLE t(a, CHECK (a = $last)); $days"
+check_0_4 "a CHECK of its result" "fails a CHECK" \
+    "CREATE TABLE t(a, g AS ($last), CHECK (a = g)); $days"
+check_0_4 "an index of it" "two rows are equal" \
+    "CREATE TABLE t(a); $days; CREATE UNIQUE INDEX i ON t($last)"
+check_0_4 "a key of its result" "two rows are equal" "CREATE TABLE t(a, g AS ($last) UNIQUE); $days"
+check_0_4 "a copied vector column" "vector column" "CREATE TABLE old(v); INSERT INTO old VALUES
+    ('hello'), ('[1]'); CREATE TABLE t(v VECTOR(3)); INSERT INTO t(v) SELECT v FROM old"
+
+table="TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, at TIMESTAMP UNIQUE, n INT, m INT,
+    CHECK (n - m >= 0)) STRICT"
+first="INSERT INTO t VALUES(1, $ten', -1, -1)"
+second="INSERT INTO t VALUES(2, $ten.000', 0, CAST(x'30' AS TEXT))"
+run "$sdb" :memory: "PRAGMA foreign_keys=OFF; BEGIN; CREATE $table; $first; $second; COMMIT"
+like "$status:$err" "0:*two rows are equal*" "a dump has signs and casts"
+for script in "CREATE TEMP $table; $first; $second" \
+    "CREATE $table; CREATE TABLE u(a); $first; $second" \
+    "CREATE $table; INSERT INTO t VALUES(1, datetime($ten'), 0, 0); $second" \
+    "CREATE $table; INSERT INTO t VALUES(1, $ten', 1 + 1, 0); $second" \
+    "CREATE $table; INSERT INTO t(rowid, at) VALUES(1, $ten'); $second" \
+    "CREATE $table; INSERT INTO t VALUES(1, $ten', 1, 2)"; do
+    run "$sdb" :memory: "PRAGMA foreign_keys=OFF; BEGIN; $script"
+    like "$status:$err" "1:*constraint failed*" "no dump has this: $(echo "$script" | tr '\n' ' ')"
+done
+
 run "$sdb" keys.sdb "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE t(a TIMESTAMP UNIQUE) STRICT;
     INSERT INTO t VALUES($ten.5'); INSERT INTO t VALUES($ten.50'); INSERT INTO t VALUES($ten.6');
     INSERT INTO t VALUES($ten.60'); COMMIT"
@@ -44,9 +87,6 @@ run "$sdb" plain.sdb "PRAGMA foreign_keys=OFF; BEGIN;
 is "$status:$err" 0: "a dump that needs no exception gets no warning"
 is "$("$sdb" plain.sdb .dump | grep -c loading_dump)" 0 "and does not ask for one"
 
-run "$sdb" script.sdb "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE t(v VECTOR(3));
-    INSERT INTO t SELECT 'hello'"
-like "$status:$err" "1:*change the column's type*" "a statement that no dump has is checked"
 run "$sdb" dialect.sdb "PRAGMA foreign_keys=OFF; BEGIN; PRAGMA dialect=standard; COMMIT;
     PRAGMA foreign_keys"
 is "$out" 0 "a script that changes the dialect keeps its setting of foreign keys"

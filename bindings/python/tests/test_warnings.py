@@ -44,6 +44,14 @@ class WarningTest(DatabaseTest):
         with self.warns():
             self.assertEqual(self.db.execute(self.query).fetchall(), [(1,)])
 
+    def test_no_setting_hides_the_exception_of_a_dump(self):
+        script = """PRAGMA compatibility = 'fewer_warnings'; PRAGMA foreign_keys = OFF; BEGIN;
+            CREATE TABLE t(at TIMESTAMP PRIMARY KEY) STRICT;
+            INSERT INTO t VALUES ('2024-01-01 10:00:00');
+            INSERT INTO t VALUES ('2024-01-01 10:00:00.000'); COMMIT"""
+        with self.warns("two rows are equal"):
+            self.db.executescript(f"{script}; {self.query}")
+
     def test_a_pattern_finds_new_files(self):
         self.file.write_text("a\n1\n")
         query = f"SELECT count(*) FROM '{self.folder}/*.csv'"

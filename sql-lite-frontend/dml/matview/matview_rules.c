@@ -70,7 +70,7 @@ static bool check_connection_call(void *context, struct expr *x)
     if (sdb__name_compare(x->name, "time_bucket_gapfill") == 0 &&
         !legacy(c->sql, LEGACY_UNCHECKED_VIEWS)) {
         if (dump_is_loading(c->sql))
-            sdb__dump_warn_unless_quiet(c->sql, c->view, "a maintained view cannot fill gaps");
+            sdb__dump_warn(c->sql, c->view, "a maintained view cannot fill gaps");
         else
             sdb__matview_refuse(&c->p, "gap filling", "");
     }

@@ -9,8 +9,8 @@
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/nested.h"
+#include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/legacy/resolve/misread_times.h"
-#include "sql-lite-frontend/legacy/schema/comparisons.h"
 #include "sql-lite-frontend/legacy/schema/entry_semantics.h"
 #include "sql-lite-frontend/legacy/schema/old_time_keys.h"
 #include "sql-lite-frontend/schema/vector_column.h"
@@ -50,7 +50,7 @@ static sdb_status check_constraints(const struct run *run, const struct table *t
         may_fail |= index_has_old_time_key(i);
     }
     for (const struct check *c = table->checks; c && !may_fail; c = c->next)
-        may_fail = sdb__comparisons_changed_in_check(run->allocator, table->text, c->expr);
+        may_fail = sdb__dump_check_version(run->allocator, table, c) != 0;
     return may_fail ? sdb__ddl_pass_apart(run, run->sql->schema, STATEMENT_VERIFY, table) : SDB_OK;
 }
 

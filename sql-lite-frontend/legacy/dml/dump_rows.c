@@ -7,10 +7,15 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/exec/stmt_state.h"
+#include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/legacy/dml/old_time_key.h"
 #include "sql-lite-frontend/legacy/exec/migrate_request.h"
 #include "sql-lite-frontend/legacy/schema/comparisons.h"
+#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
 #include "sql-lite-frontend/legacy/schema/old_time_keys.h"
+#include "sql-lite-frontend/legacy/schema/semantics.h"
+#include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 /* A dump creates its indexes after all rows. */
@@ -30,16 +35,40 @@ static bool is_plain_insert(const struct sdb_stmt *stmt)
            !change->merge;
 }
 
-/* SQLite's .dump --preserve-rowids lists the columns, with the rowid first. */
+/* A dump has only the main database, and a table's rows follow its definition. */
+static bool is_newest_table(const struct schema *schema, const struct table *table)
+{
+    const struct made_list *list = &schema->made[DATABASE_MAIN];
+
+    for (size_t i = table->database == DATABASE_MAIN ? list->count : 0; i-- > 0;) {
+        const struct entry *entry = &list->items[i].entry;
+
+        if (strcmp(entry->kind, "table") == 0 && strncmp(entry->name, "sqlite_", 7) != 0)
+            return sdb__name_compare(entry->name, table->name) == 0;
+    }
+    return false;
+}
+
+/* Dumps write text with a NUL as a cast of a blob, or with ||. A name is TRUE or FALSE. */
+static bool is_part_of_literal(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind == EXPR_VALUE || x->kind == EXPR_NAME || x->kind == EXPR_UNARY ||
+           x->kind == EXPR_CAST || (x->kind == EXPR_BINARY && x->op == OP_CONCAT);
+}
+
 static bool has_dumped_form(const struct sdb_stmt *stmt)
 {
     const struct change *change = stmt->parse.statement->change;
     const struct select *rows = change->select;
 
-    return !has_created_index(stmt->changer) && !stmt->parse.params && !change->with &&
-           (!change->columns.count || sdb__name_is_rowid(change->columns.first->name)) &&
-           !change->returning.count && !change->packed && rows && !rows->before && rows->values &&
-           !rows->values->next;
+    if (has_created_index(stmt->changer) || stmt->parse.params || change->with ||
+        change->columns.count || change->returning.count || change->packed || !rows ||
+        rows->before || !rows->values || rows->values->next)
+        return false;
+    for (const struct item *i = rows->values->items.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, is_part_of_literal, NULL)) return false;
+    return is_newest_table(stmt->sql->schema, stmt->changer->writer->table);
 }
 
 /* Dumps also write to sqlite_schema, sqlite_sequence and virtual tables, in other forms. */
@@ -72,10 +101,77 @@ void sdb__dump_note_statement(const struct sdb_stmt *stmt)
     state->is_dump_statement = has_form && (is_declared || !state->dump.has_other_write);
 }
 
+static bool is_no_generated_column(void *context, struct expr *x)
+{
+    const struct table *table = *(const struct table **)context;
+
+    for (unsigned i = 0; x->kind == EXPR_NAME && i < table->column_count; i++)
+        if (table->columns[i].generated && sdb__name_compare(table->columns[i].name, x->name) == 0)
+            return false;
+    return true;
+}
+
+/* The rule is that of a partial index with the same condition. If memory is short, it is true. */
+static bool is_check_corrected(const sdb_allocator *allocator, const struct table *table,
+                               const struct check *check)
+{
+    struct sql_text text = {.allocator = allocator};
+    struct arena arena = {.allocator = allocator};
+    struct entry index = {.kind = "index"};
+    sdb_status status;
+
+    sdb__text_add(&text, "CREATE INDEX ");
+    sdb__text_add(&text, dialect_comment(table->is_standard));
+    sdb__text_add(&text, "i ON t(k) WHERE ");
+    sdb__text_add(&text, check->text);
+    ASIDE(status = sdb__text_keep(&text, &arena, &index.text));
+    const bool is_corrected =
+        status != SDB_OK || sdb__semantics_corrections(&index, table->text, true);
+
+    sdb__arena_done(&arena);
+    return is_corrected;
+}
+
+int sdb__dump_check_version(const sdb_allocator *allocator, const struct table *table,
+                            const struct check *check)
+{
+    const struct entry own = {.kind = "table", .text = table->text};
+
+    if (is_check_corrected(allocator, table, check) ||
+        (!sdb__expr_walk(check->expr, is_no_generated_column, (void *)&table) &&
+         sdb__semantics_corrections(&own, table->text, true)))
+        return SEMANTICS_MODIFIERS;
+    return sdb__comparisons_changed_in_check(allocator, table->text, check->expr)
+               ? SEMANTICS_COMPARISONS : 0;
+}
+
+/* The last semantics version that has changed the keys of an index, or 0. */
+static int version_of_keys(const struct schema *schema, const struct index *index)
+{
+    const int own = sdb__lookup_entry(schema, index->table, index)->semantics_needed;
+    const int generated = index_may_use_generated(index)
+                              ? sdb__lookup_entry(schema, index->table, NULL)->semantics_needed : 0;
+
+    return own > generated ? own : generated;
+}
+
+/* Whether a dump is excused for results of this version. Release 0.4.0 lacked only the last. */
+static bool excuses_version(const struct writer *w, int version)
+{
+    return version == SEMANTICS_MODIFIERS || (version && dump_relaxes_constraints(w));
+}
+
+bool sdb__dump_relaxes_index(const struct writer *w, const struct index *index)
+{
+    return dump_relaxes_constraints(w) ||
+           (dump_has_row_of(w) && index && !index_has_old_time_key(index) &&
+            excuses_version(w, version_of_keys(w->eval.run->schema, index)));
+}
+
 bool sdb__dump_excuses_check(const struct writer *w, const struct check *check)
 {
-    if (!dump_relaxes_constraints(w) ||
-        !sdb__comparisons_changed_in_check(w->eval.run->allocator, w->table->text, check->expr))
+    if (!dump_has_row_of(w) ||
+        !excuses_version(w, sdb__dump_check_version(w->eval.run->allocator, w->table, check)))
         return false;
     sdb__dump_warn(w->eval.run->sql, w->table->name, "a row fails a CHECK constraint that an "
                    "earlier release computed differently; PRAGMA integrity_check reports it");
@@ -86,7 +182,7 @@ sdb_status sdb__dump_warn_of_key(struct writer *w, const struct index *index, in
 {
     bool is_equal = false;
 
-    if (!dump_relaxes_constraints(w)) return SDB_OK;
+    if (!sdb__dump_relaxes_index(w, index)) return SDB_OK;
     if (!index && table_has_old_time_key(w->table))
         TRY(sdb__old_time_key_find(w, NULL, number, (sdb_slice){NULL, 0}, &is_equal));
     if (index && (index_has_old_time_key(index) || index->state == INDEX_DUPLICATES))
@@ -97,23 +193,16 @@ sdb_status sdb__dump_warn_of_key(struct writer *w, const struct index *index, in
     return SDB_OK;
 }
 
-/* Whether an earlier release may have computed other keys for an index. */
-static bool has_changed_results(const struct schema *schema, const struct index *index)
-{
-    return sdb__lookup_entry(schema, index->table, index)->semantics_needed ||
-           (sdb__lookup_entry(schema, index->table, NULL)->semantics_needed &&
-            index_may_use_generated(index));
-}
-
 sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index)
 {
     const struct schema *schema = w->eval.run->schema;
     struct sdb_sql *sql = w->eval.run->sql;
 
-    if (!dump_relaxes_constraints(w) || !sdb__migrate_may_request(sql)) return SDB_OK;
-    if (sdb__key_has_current_time(w->table, index) && sdb__time_keys_may_be_old(w->table))
+    if (!sdb__dump_relaxes_index(w, index) || !sdb__migrate_may_request(sql)) return SDB_OK;
+    if (dump_relaxes_constraints(w) && sdb__key_has_current_time(w->table, index) &&
+        sdb__time_keys_may_be_old(w->table))
         return sdb__migrate_request(sql, KEY_KEEPS_ZEROS, w->table, index);
-    if (index && index->state == INDEX_READY && has_changed_results(schema, index))
+    if (index && index->state == INDEX_READY && version_of_keys(schema, index))
         return sdb__migrate_request(sql, KEY_HAS_DUPLICATES, w->table, index);
     return SDB_OK;
 }

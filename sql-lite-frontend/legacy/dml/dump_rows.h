@@ -2,13 +2,14 @@
 /*
  * dump_rows.h: loads the rows of a text dump that an earlier release accepted and this one refuses.
  *
- * Such rows have keys that are equal only now, such as two spellings of a TIMESTAMP, fail a CHECK
- * whose result has changed, or hold other data in a vector column. The exceptions apply to plain
- * INSERT and CREATE INDEX, for tables that the dump's transaction has created (dump_mode.h). A key
- * then takes a form that can hold the rows.
+ * Such rows have keys that are equal only now, such as two spellings of a TIMESTAMP, or fail a
+ * CHECK whose result has changed. The exceptions apply to plain INSERT and CREATE INDEX, for tables
+ * that the dump's transaction has created (dump_mode.h). A key then takes a form that can hold the
+ * rows.
  *
- * If the dump is only possible, an INSERT must also be one that dumps have: one whole row, without
- * parameters, before the table's first CREATE INDEX. Any other write to a row table ends them.
+ * If the dump is only possible, an INSERT must also be one that dumps have: one whole row of
+ * literals, for the newest table of the main database, before its first CREATE INDEX. Any other
+ * write to a row table ends the exceptions.
  */
 #ifndef SDB_SQL_LEGACY_DML_DUMP_ROWS_H
 #define SDB_SQL_LEGACY_DML_DUMP_ROWS_H
@@ -29,7 +30,7 @@ static inline bool dump_has_row_of(const struct writer *w)
            sdb__dump_has_table(sql, w->table);
 }
 
-/* The same for the exceptions that release 0.4.0 did not make: those for keys and CHECK. */
+/* The same for the exceptions that release 0.4.0 did not make: those for rows of 0.3.0. */
 static inline bool dump_relaxes_constraints(const struct writer *w)
 {
     const struct sdb_sql *sql = w->eval.run->sql;
@@ -38,6 +39,11 @@ static inline bool dump_relaxes_constraints(const struct writer *w)
            (sql->migration.dump.mode == DUMP_DECLARED || !legacy(sql, LEGACY_CHECKED_DUMPS));
 }
 
+/* Whether the row may equal another in a unique index. NULL: in the primary key. */
+bool sdb__dump_relaxes_index(const struct writer *w, const struct index *index);
+/* The last semantics version that may have changed the result of a CHECK, or 0. */
+int sdb__dump_check_version(const sdb_allocator *allocator, const struct table *table,
+                            const struct check *check);
 /* Whether the row may fail this CHECK. If so, it warns. */
 bool sdb__dump_excuses_check(const struct writer *w, const struct check *check);
 /*

@@ -4,8 +4,8 @@
 
 #include <sdb/hook.h>
 #include <stdio.h>
+#include <string.h>
 
-#include "engine/legacy/behaviors.h"
 #include "engine/text/warning_list.h"
 
 void sdb__dump_note_foreign_keys(struct sdb_sql *sql)
@@ -37,16 +37,20 @@ bool sdb__dump_has_table(const struct sdb_sql *sql, const struct table *table)
     return false;
 }
 
+#define DUMP_WARNING "\" is loaded as part of a dump, although "
+
 void sdb__dump_warn(struct sdb_sql *sql, const char *name, const char *what)
 {
+    static const char advice[] = "; if this is no dump, run PRAGMA loading_dump = OFF after "
+                                 "PRAGMA foreign_keys = OFF to get an error instead";
     char message[WARNING_BYTES];
 
-    (void)snprintf(message, sizeof message, "\"%.100s\" is loaded as part of a dump, although %s",
-                   name, what);
+    (void)snprintf(message, sizeof message, "\"%.100s" DUMP_WARNING "%.700s%s", name, what,
+                   sql->migration.dump.mode == DUMP_POSSIBLE ? advice : "");
     sdb_sql_warn(sql, message);
 }
 
-void sdb__dump_warn_unless_quiet(struct sdb_sql *sql, const char *name, const char *what)
+bool sdb__dump_is_warning(const char *message)
 {
-    if (!legacy(sql, LEGACY_FEWER_WARNINGS)) sdb__dump_warn(sql, name, what);
+    return strstr(message, DUMP_WARNING) != NULL;
 }

@@ -28,7 +28,7 @@ static inline bool dump_is_loading(const struct sdb_sql *sql)
 bool sdb__dump_has_table(const struct sdb_sql *sql, const struct table *table);
 /* Warns that a table or view has been allowed `what`, which is refused outside a dump. */
 void sdb__dump_warn(struct sdb_sql *sql, const char *name, const char *what);
-/* The same for an exception that release 0.4.0 made without a warning. */
-void sdb__dump_warn_unless_quiet(struct sdb_sql *sql, const char *name, const char *what);
+/* Whether a warning is one of those. No setting hides them, since they stand for an error. */
+bool sdb__dump_is_warning(const char *message);
 
 #endif

@@ -92,8 +92,8 @@ static sdb_status refuse_among(struct sdb_stmt *stmt, const struct table *table,
                                             column < 0 ? NULL : &table->columns[column], c->expr);
 
         if (misreads && sdb__dump_has_table(stmt->sql, table))
-            sdb__dump_warn_unless_quiet(stmt->sql, table->name, "a CHECK constraint or generated "
-                                        "column " MISREAD_TIME_ADVICE);
+            sdb__dump_warn(stmt->sql, table->name,
+                           "a CHECK constraint or generated column " MISREAD_TIME_ADVICE);
         else if (misreads)
             sdb__parse_fail(&p, SDB_INVALID, c->expr->at, "%s%s " MISREAD_TIME_ADVICE,
                             column < 0 ? "a CHECK constraint" : "generated column ",

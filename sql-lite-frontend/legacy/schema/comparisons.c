@@ -260,48 +260,15 @@ bool sdb__generated_may_copy_decimal(const sdb_allocator *allocator, const char 
     return may;
 }
 
-static bool is_no_time_column(void *context, struct expr *x)
-{
-    const struct definition *table = *(const struct definition **)context;
-
-    for (const struct column_definition *c = table->columns; c; c = c->next)
-        if (x->kind == EXPR_NAME && sdb__name_compare(c->name, x->name) == 0)
-            return !type_begins_with(c, "time");
-    return true;
-}
-
-static bool is_no_time_difference(void *table, struct expr *x)
-{
-    return x->kind != EXPR_BINARY || x->op != OP_SUB || sdb__expr_walk(x, is_no_time_column, table);
-}
-
-static bool is_not_zero(void *context, struct expr *x)
-{
-    (void)context;
-    return x->kind != EXPR_VALUE || x->value.type != VALUE_INT || x->value.i;
-}
-
-/* Before SEMANTICS_MODIFIERS, `stop - start >= 0` compared only the years. */
-static bool may_compare_difference_with_zero(const struct definition *table, const struct expr *x)
-{
-    struct expr root = *x;
-
-    return !sdb__expr_walk(&root, is_not_zero, NULL) &&
-           !sdb__expr_walk(&root, is_no_time_difference, (void *)&table);
-}
-
 bool sdb__comparisons_changed_in_check(const sdb_allocator *allocator, const char *table_text,
                                        const struct expr *check)
 {
     struct arena arena = {.allocator = allocator};
     const struct definition *table = parse_definition(&arena, table_text);
-    const bool has_types = table && (table->strict || table->is_typed);
-    const unsigned all = has_types ? classify(table, check) : 0;
-    const bool has_changed = (all & HAS_CHANGED && all & USES_TYPES) ||
-                             (has_types && may_compare_difference_with_zero(table, check));
+    const unsigned all = table && (table->strict || table->is_typed) ? classify(table, check) : 0;
 
     sdb__arena_done(&arena);
-    return has_changed;
+    return all & HAS_CHANGED && all & USES_TYPES;
 }
 
 /* ---- listing the changed operations ------------------------------------------------------- */
