@@ -27,6 +27,7 @@
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/resolve/failed_values.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
@@ -634,6 +635,9 @@ static sdb_status judge_table(const struct sdb_sql *sql, const struct definition
 static sdb_status check_materialized_views(const struct schema *schema, const struct table *table,
                                            const struct definition *d)
 {
+    const int retyped = d->alter == ALTER_TYPE ? sdb__table_column(table, d->old) : -1;
+
+    if (retyped >= 0 && strict_has_note(table->columns[retyped].strict)) return SDB_OK;
     if (d->alter != ALTER_LAYOUT && d->alter != ALTER_TYPE && d->alter != ALTER_REDEFINE_COLUMN)
         return SDB_OK;
     if (d->old && d->to) TRY(sdb__matviews_allow(schema, table, d->to, "alter"));

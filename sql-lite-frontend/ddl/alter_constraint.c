@@ -375,6 +375,21 @@ static void add_exact_text(struct sql_text *t, const struct column *column)
     sdb__text_add(t, "::TEXT END");
 }
 
+/* The text of an undecided column. quote() has 15 or 17 digits, but a cell may have had 16. */
+static void add_imported_text(struct sql_text *t, const struct column *column, bool is_decimal)
+{
+    static const char real[] =
+        "iif(CAST(format('%!.16g', @) AS REAL) = @ AND length(format('%!.16g', @)) < "
+        "length(quote(@)), format('%!.16g', @), quote(@))";
+    const char *const parts[] = {"CASE typeof(@) WHEN 'real' THEN replace(", real, ", '.0e', 'e')",
+                                 is_decimal ? "::DECIMAL::TEXT" : "", " ELSE @::TEXT END"};
+
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+        for (const char *at = parts[i]; *at; at++)
+            if (*at == '@') sdb__text_name(t, column->name);
+            else sdb__text_add_bytes(t, at, 1);
+}
+
 /* The old value or that of USING, cast to the new type if sdb has one of that name. */
 static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *column,
                                    struct scanner using, struct strict type, struct conversion *out)
@@ -386,12 +401,13 @@ static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *c
     if (!name) return SDB_NOMEM;
     sdb__text_add(&t, "(");
     if (has_using) sdb__text_add_bytes(&t, using.at, (size_t)(using.end - using.at));
-    else if (type.type == STRICT_TEXT ||
-             (type.type == STRICT_DECIMAL && strict_is_undecided(column->strict)))
-        add_exact_text(&t, column);
+    else if (strict_is_undecided(column->strict) &&
+             (type.type == STRICT_TEXT || type.type == STRICT_DECIMAL))
+        add_imported_text(&t, column, type.type == STRICT_DECIMAL);
+    else if (type.type == STRICT_TEXT) add_exact_text(&t, column);
     else sdb__text_name(&t, column->name);
     sdb__text_add(&t, ")");
-    if (type.type != STRICT_NONE && type.type != STRICT_ANY) {
+    if (type.type != STRICT_NONE && type.type != STRICT_ANY && !strict_is_undecided_decimal(type)) {
         sdb__text_add(&t, "::");
         sdb__text_add(&t, sdb__strict_name(type, name));
         if (!has_using && !column->generated) out->exact_type = sdb__strict_name(type, name);
@@ -399,16 +415,13 @@ static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *c
     return sdb__text_keep(&t, &stmt->arena, &out->text);
 }
 
-/* Copies the note that the statement has before the new type. */
-static void add_type_note(struct sql_text *t, const struct parse *p, const char *type)
+/* The note that the statement has before the new type. */
+static struct token find_type_note(const struct parse *p, const char *type)
 {
     const char *at = p->text, *ahead = at;
-    struct token note;
 
     while (next_word(&ahead, type).size) at = ahead;
-    note = sdb__note_after(at, type);
-    sdb__text_add_bytes(t, note.text, note.size);
-    if (note.size) sdb__text_add(t, " ");
+    return sdb__note_after(at, type);
 }
 
 static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, const char *name)
@@ -419,6 +432,7 @@ static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, c
                                   added.is_standard};
     const char *text, *type_name =
         sdb__parse_type(&stmt->parse, (struct token){added.at, (uint32_t)(using.at - added.at)});
+    const struct token note = find_type_note(&stmt->parse, added.at);
     struct scanner s = scan_from_column(table->text, conversion.column);
     struct sql_text t = {.allocator = stmt->run.allocator};
     struct strict type;
@@ -435,11 +449,13 @@ static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, c
     if (!at_list_end(using) && table->columns[conversion.column].generated)
         return FAIL(SDB_INVALID, "cannot use USING on a generated column");
     TRY(check_conversion(stmt, table));
+    if (type.type == STRICT_DECIMAL) TRY(sdb__note_apply(&stmt->arena, note, &type));
     TRY(write_conversion(stmt, &table->columns[conversion.column], using, type, &conversion));
     skip(&s); /* the name */
     sdb__text_add_bytes(&t, table->text, (size_t)(s.at - table->text));
     sdb__text_add(&t, " ");
-    add_type_note(&t, &stmt->parse, added.at);
+    sdb__text_add_bytes(&t, note.text, note.size);
+    if (note.size) sdb__text_add(&t, " ");
     sdb__text_add_bytes(&t, added.at, (size_t)(using.at - added.at));
     s.at = sdb__column_type_end(s.at, s.end);
     if (peek(s).text == s.at && !at_item_end(s)) sdb__text_add(&t, " ");

@@ -47,6 +47,8 @@ static void add_derived_type(struct sql_text *text, const struct fact *column, b
     else if (type.hint && (type.type || column->affinity == AFFINITY_NUMERIC))
         name = sdb__strict_name(strict_of(type.hint), buffer);
     sdb__text_add(text, *name ? " " : "");
+    if (is_typed && strict_is_undecided_decimal(type) && !(type.flags & TYPE_UNCERTAIN))
+        sdb__note_write(text, type);
     if (type.type == STRICT_LIST && !is_standard) { /* there, INT[] is SQLite's INT */
         sdb__text_add(text, "ARRAY<");
         sdb__text_add_bytes(text, name, strlen(name) - strlen("[]"));
@@ -71,7 +73,7 @@ static void add_standard_type(const struct sdb_sql *sql, struct sql_text *text,
         sdb__text_add(text, column->type);
     } else if (strict_is_undecided(column->strict) && legacy(sql, LEGACY_EMPTY_COLUMNS_AS_TEXT)) {
         sdb__text_add(text, " TEXT");
-    } else if (strict_has_shape(column->strict) || strict_is_undecided(column->strict)) {
+    } else if (strict_has_note(column->strict)) {
         sdb__text_add(text, " ");
         sdb__note_write(text, column->strict);
         sdb__text_add(text, sdb__strict_base_name(column->strict));

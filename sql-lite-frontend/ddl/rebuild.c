@@ -396,7 +396,9 @@ sdb_status sdb__rebuild_table(struct sdb_stmt *stmt, const struct table *table, 
     struct rebuild r = {stmt, schema, table, NULL, text, conversion, NULL};
     sdb_status status;
 
-    if (d->alter != ALTER_ADD_CONSTRAINT || d->constraints.first->kind != CONSTRAINT_UNIQUE)
+    if (d->alter == ALTER_TYPE)
+        TRY(sdb__matviews_allow_type(schema, table, conversion->column, "rebuild"));
+    else if (d->alter != ALTER_ADD_CONSTRAINT || d->constraints.first->kind != CONSTRAINT_UNIQUE)
         TRY(sdb__matviews_allow(schema, table, NULL, "rebuild"));
     schema->uses++; /* keeps `table` valid while the steps reload the schema */
     status = prepare(&r);

@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/resolve/real_digits.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/types/type_standard.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
@@ -142,7 +143,8 @@ static struct code *compile_generated(struct writer *w, struct resolver *r, stru
     /* A column without a type would compare a decimal as text, so it gets a real. */
     if (has_no_type &&
         (type.flags == DECIMAL_COMPUTED || sdb__key_type(w->table, x).type == STRICT_DECIMAL ||
-         (type.type == STRICT_DECIMAL && !type.flags && x->kind != EXPR_COLLATE)))
+         (type.type == STRICT_DECIMAL && !(type.flags & ~DECIMAL_UNDECIDED) &&
+          x->kind != EXPR_COLLATE)))
         x = sdb__expr_clone(r->p, &(struct expr){.kind = EXPR_CAST, .affinity = AFFINITY_REAL,
                                                  .left = x, .at = x->at});
     return sdb__writer_compile_rule(w, r, over, x);

@@ -202,7 +202,8 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
 
 void sdb__resolve_strict(struct resolver *r, struct expr *x)
 {
-    if (!r->is_definition && !resolver_keeps_results(r)) sdb__type_undecided(r->p, x);
+    if (!resolver_keeps_results(r)) sdb__type_undecided(r->p, x);
+    sdb__type_undecided_decimal(r->p, x);
     sdb__type_member_operands(r->p, x);
     sdb__type_lists_beside_vectors(r->p, x);
     if (x->is_standard && r->p->status == SDB_OK) apply_standard_rules(r, x);

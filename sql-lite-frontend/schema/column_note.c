@@ -7,7 +7,6 @@
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/nested_type.h"
 
-#define SHAPE_NOTE_START "/* sdb:shape "
 #define SHAPE_NOTE_END " */"
 
 static bool note_starts_with(struct token note, const char *start)
@@ -65,8 +64,10 @@ sdb_status sdb__note_apply(struct arena *owner, struct token note, struct strict
     struct strict shape = {0};
     sdb_status status;
 
-    if (type->type == STRICT_ANY && note_starts_with(note, UNDECIDED_NOTE))
-        type->places = PLACES_OF_UNDECIDED;
+    if (note_starts_with(note, UNDECIDED_NOTE)) {
+        if (type->type == STRICT_ANY) type->places = PLACES_OF_UNDECIDED;
+        if (type->type == STRICT_DECIMAL && !type->precision) type->flags |= DECIMAL_UNDECIDED;
+    }
     if (type->type != STRICT_JSON || !note_starts_with(note, SHAPE_NOTE_START)) return SDB_OK;
     ASIDE(status = read_shape_note(owner, note, &shape));
     if (status == SDB_OK) *type = json_with_shape(shape);
@@ -75,7 +76,8 @@ sdb_status sdb__note_apply(struct arena *owner, struct token note, struct strict
 
 void sdb__note_write(struct sql_text *text, struct strict type)
 {
-    if (strict_is_undecided(type)) sdb__text_add(text, UNDECIDED_NOTE " ");
+    if (strict_is_undecided(type) || strict_is_undecided_decimal(type))
+        sdb__text_add(text, UNDECIDED_NOTE " ");
     if (!strict_has_shape(type)) return;
     sdb__text_add(text, SHAPE_NOTE_START);
     for (const char *at = sdb__strict_base_name(json_shape_of(type)); *at; at++)

@@ -4,7 +4,7 @@
  *
  * The *shape* of a JSON column is the list or struct type that describes its documents, although
  * they lack some of its fields. An *undecided* column was empty in the first file, so later files
- * choose its type. Neither changes a stored value, and an earlier release ignores both.
+ * choose its type. An earlier release ignores both notes.
  */
 #ifndef SDB_SQL_SCHEMA_COLUMN_NOTE_H
 #define SDB_SQL_SCHEMA_COLUMN_NOTE_H
@@ -16,13 +16,28 @@
 struct sql_text;
 
 #define UNDECIDED_NOTE "/* sdb:undecided */"
+#define SHAPE_NOTE_START "/* sdb:shape "
 
 /* The `places` of an undecided ANY. */
 enum { PLACES_OF_UNDECIDED = 253 };
+/* The flag of an undecided DECIMAL. Other types give this bit their own meanings. */
+enum { DECIMAL_UNDECIDED = 128 };
 
 static inline bool strict_is_undecided(struct strict type)
 {
     return type.type == STRICT_ANY && type.places == PLACES_OF_UNDECIDED;
+}
+
+/* An undecided DECIMAL stores any text as it is given. */
+static inline bool strict_is_undecided_decimal(struct strict type)
+{
+    return type.type == STRICT_DECIMAL && !type.precision && type.flags & DECIMAL_UNDECIDED;
+}
+
+static inline bool strict_has_note(struct strict type)
+{
+    return strict_is_undecided(type) || strict_is_undecided_decimal(type) ||
+           (type.type == STRICT_JSON && type.nested);
 }
 
 /* The note among the blanks and comments that begin at `at`. Its size is 0 if there is none. */

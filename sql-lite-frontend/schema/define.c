@@ -206,9 +206,10 @@ static void define_type(struct parse *p, const struct table *table,
 
 static void take_note(struct parse *p, const struct column_definition *c, struct column *column)
 {
+    const unsigned type = column->strict.type;
     const char *at = p->text + c->at, *end;
 
-    if (column->strict.type != STRICT_JSON && column->strict.type != STRICT_ANY) return;
+    if (type != STRICT_JSON && type != STRICT_ANY && type != STRICT_DECIMAL) return;
     end = p->end ? p->end : strchr(at, 0);
     (void)next_word(&at, end); /* the column's name */
     if (p->status == SDB_OK)

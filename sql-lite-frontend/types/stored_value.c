@@ -16,6 +16,7 @@
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -144,6 +145,7 @@ sdb_status sdb__column_convert_typed(const struct column *column, struct arena *
         [STRICT_TEXT] = VALUE_TEXT};
     const unsigned type = column->strict.type;
 
+    if (value->type == VALUE_TEXT && strict_is_undecided_decimal(column->strict)) return SDB_OK;
     TRY(sdb__value_apply(arena, (enum affinity)column->affinity, value));
     /* The policy does not matter for a value that SQLite's own types hold as it is. */
     if (value->type == VALUE_NULL ||

@@ -64,6 +64,31 @@ static void compare_undecided(struct parse *p, struct expr *x, struct expr **col
     if (p->status == SDB_OK) search_imported_values(p, x);
 }
 
+/* Text such as 'n/a' is not converted. The collation of DECIMAL compares it as it is. */
+static void keep_other_text(struct parse *p, const struct expr *column, struct expr **at)
+{
+    if (p->status != SDB_OK || !strict_is_undecided_decimal(column->strict)) return;
+    const enum strict_type spelled = sdb__param_spelled_type(p, *at);
+
+    if (spelled == STRICT_NONE || is_spelled_number(spelled)) return;
+    *at = sdb__expr_plain_cast(p, *at, AFFINITY_TEXT);
+    sdb__expr_set_type(p, *at, strict_of(STRICT_DECIMAL));
+}
+
+void sdb__type_undecided_decimal(struct parse *p, struct expr *x)
+{
+    const bool has_results = x->kind == EXPR_CASE && x->op != OP_AND;
+
+    if (p->status != SDB_OK || !x->left) return;
+    if (x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_IS_NOT) {
+        keep_other_text(p, x->left, &x->right);
+        keep_other_text(p, x->right, &x->left);
+    } else if (x->kind == EXPR_IN || x->kind == EXPR_CASE) {
+        for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
+            keep_other_text(p, x->left, &i->expr);
+    }
+}
+
 void sdb__type_undecided(struct parse *p, struct expr *x)
 {
     if (p->status != SDB_OK || !x->left) return;

@@ -12,5 +12,7 @@
 
 /* Applies to any node with resolved operands, before the other rules. */
 void sdb__type_undecided(struct parse *p, struct expr *x);
+/* The same for an undecided DECIMAL. It only replaces an error, so stored results may use it. */
+void sdb__type_undecided_decimal(struct parse *p, struct expr *x);
 
 #endif

@@ -325,6 +325,8 @@ def parse(column: str | None, kind: str, value: Any) -> Any:
     try:
         return _PARSERS[kind](value)
     except (ArithmeticError, KeyError, TypeError, ValueError) as error:
+        if kind == "DECIMAL" and isinstance(value, str):
+            return value  # such as n/a, in a column whose type imports have not decided
         place = "" if column is None else f" in column {column}"
         raise DataError(
             f"cannot convert {value!r}{place} to Python's type for {kind}; cast it to TEXT"

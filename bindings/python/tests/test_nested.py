@@ -74,6 +74,14 @@ class NestedTest(DatabaseTest):
             ({"a b": date(2024, 2, 29), "r": 1.0, "j": "[1]"},),
             ({"a b": None, "r": 0.5, "j": '{"k":1.10}', "new": [{}]},)]))
 
+    def test_word_in_an_undecided_decimal_is_text(self) -> None:
+        self.db.execute("CREATE TABLE u(v /* sdb:undecided */ DECIMAL)")
+        self.db.executemany("INSERT INTO u VALUES (?)", [("9.50",), ("n/a",)])
+        self.assertEqual(repr(self.db.execute("FROM u").fetchall()),
+                         repr([(Decimal("9.50"),), ("n/a",)]))
+        for word, count in ("n/a", 1), ("9.5", 1), ("none", 0):
+            self.assertEqual(self.value("SELECT count(*) FROM u WHERE v = ?", word), count)
+
     def test_bad_parameters_are_refused(self) -> None:
         cycle: list[object] = []
         cycle.append(cycle)

@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/dml/matview/matview_query.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/extended.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 /* Parses the next materialized view of a database, which a lazily loaded schema may not have. */
@@ -158,8 +159,8 @@ static sdb_status find_dependence(const struct schema *schema, const struct tabl
     return status == SDB_INVALID ? SDB_OK : status;
 }
 
-sdb_status sdb__matviews_allow(const struct schema *schema, const struct table *table,
-                               const char *column, const char *verb)
+static sdb_status refuse_dependents(const struct schema *schema, const struct table *table,
+                                    const char *column, const char *verb, bool skips_maintained)
 {
     const struct made *made;
     size_t position = 0;
@@ -168,12 +169,35 @@ sdb_status sdb__matviews_allow(const struct schema *schema, const struct table *
     while ((status = next_materialized(schema, table->database, &position, &made)) == SDB_OK) {
         bool depends;
 
-        if (made->entry.id == table->id) continue;
+        if (made->entry.id == table->id ||
+            (skips_maintained && made->table->materialization == MATERIALIZED_CURRENT))
+            continue;
         TRY(find_dependence(schema, made->table, table, column, &depends));
         if (depends)
             return FAIL(SDB_INVALID, "cannot %s %s: materialized view \"%s\" depends on it; drop "
                         "that view first", verb, table->name, made->entry.name);
     }
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__matviews_allow(const struct schema *schema, const struct table *table,
+                               const char *column, const char *verb)
+{
+    return refuse_dependents(schema, table, column, verb, false);
+}
+
+sdb_status sdb__matviews_allow_type(const struct schema *schema, const struct table *table,
+                                    int column, const char *verb)
+{
+    const struct table *view;
+    size_t position = 0;
+    sdb_status status;
+
+    if (!strict_has_note(table->columns[column].strict))
+        return sdb__matviews_allow(schema, table, NULL, verb);
+    TRY(refuse_dependents(schema, table, table->columns[column].name, verb, true));
+    while ((status = sdb__matviews_next(schema, table, &position, &view)) == SDB_OK)
+        TRY(sdb__matviews_allow(schema, view, NULL, verb));
     return status == SDB_END ? SDB_OK : status;
 }
 

@@ -27,6 +27,13 @@ bool sdb__matview_reads_stale_table(const struct schema *schema, const struct ta
  */
 SDB_MUST_USE sdb_status sdb__matviews_allow(const struct schema *schema, const struct table *table,
                                             const char *column, const char *verb);
+/*
+ * The same for a new type of a column. If imports choose that type, only a view that is refreshed
+ * on demand can prevent it, because the caller recomputes the others.
+ */
+SDB_MUST_USE sdb_status sdb__matviews_allow_type(const struct schema *schema,
+                                                 const struct table *table, int column,
+                                                 const char *verb);
 /* The same if a maintained view reads a column that is to be written without a statement. */
 SDB_MUST_USE sdb_status sdb__matviews_allow_blob(const struct schema *schema,
                                                  const struct table *table, int column);

@@ -10,6 +10,9 @@
  *     DECIMAL  1.10           numbers with trailing zeros, or more digits than a REAL has
  *     TEXT     007, SW1A      anything else. The numbers that are stored become text.
  *
+ * Text without digits, such as n/a, stands for a missing value. After other values it is stored as
+ * it is, and decides nothing.
+ *
  * Release 0.5.0 declared such a column ANY, without a note. A user may have declared that too, so
  * it is altered only while it has no values. Otherwise its first value says how cells are read.
  */
@@ -17,6 +20,15 @@
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/column_note.h"
+
+/* These clauses find values that make a column TEXT. */
+#define CODE_IN_ANY                                                                                \
+    "WHERE typeof(v) = 'text' AND v GLOB '*[0-9]*' AND "                                           \
+    "v NOT GLOB '[0-9][0-9][0-9][0-9]-[01][0-9]-[0-3][0-9]*'"
+#define CODE_IN_DECIMAL                                                                            \
+    "WHERE v::TEXT GLOB '*[0-9]*' AND TRY_CAST(v::TEXT AS DECIMAL)::TEXT IS NOT v::TEXT"
+#define CODES_OF_ONE_VALUE                                                                         \
+    "WHERE instr(v::TEXT, '.') GROUP BY v HAVING min(length(v::TEXT)) < max(length(v::TEXT))"
 
 /* Applies two levels of clauses to the values of a column, named v. SDB_END: no row is left. */
 static sdb_status probe_stored_values(const struct table_load *load, const char *column,
@@ -49,9 +61,7 @@ static bool has_undecided_note(const struct table *table, int number)
 {
     const struct strict type = table->columns[number].strict;
 
-    if (type.type != STRICT_DECIMAL) return strict_is_undecided(type);
-    return !type.precision && strstr(table->text, UNDECIDED_NOTE) &&
-           sdb__column_note(table->text, (unsigned)number).size;
+    return strict_is_undecided(type) || strict_is_undecided_decimal(type);
 }
 
 sdb_status sdb__load_mark_undecided(struct table_load *load, struct target_column *target)
@@ -112,10 +122,12 @@ static void read_like_stored_values(const struct table_load *load, struct reader
 /* Returns SDB_END if a view, a stored value or the authorizer prevents the change. */
 static sdb_status try_type(struct table_load *load, unsigned column, const char *type)
 {
-    const sdb_status status =
-        sdb__load_alter(load, column, strcmp(type, "TEXT") == 0 ? "" : UNDECIDED_NOTE " ", type);
     const char *name = load->names[column];
+    sdb_status status = probe_stored_values(load, name, "", "WHERE typeof(v) = 'blob'");
 
+    if (status != SDB_END) return status == SDB_OK ? SDB_END : status;
+    status =
+        sdb__load_alter(load, column, strcmp(type, "TEXT") == 0 ? "" : UNDECIDED_NOTE " ", type);
     if (status != SDB_INVALID && status != SDB_CONSTRAINT && status != SDB_DENIED) return status;
     if (!sdb_sql_txn(load->sql)) return status;
     sdb__import_notify(&load->options, SDB_NOTICE_DETECTED, "column %s keeps its type: %.200s",
@@ -137,12 +149,17 @@ static sdb_status decide_any_column(struct table_load *load, unsigned column,
         read_like_stored_values(load, cells, first);
         return SDB_OK;
     }
+    if (type.type == STRICT_TEXT && first != NO_VALUE) {
+        load->columns[column].code_test = CODE_IN_ANY;
+        return SDB_OK;
+    }
     if (type.type == STRICT_TEXT || first == FIRST_IS_TEXT) {
         read_cells_as(cells, SDB_READER_TEXT);
         status = try_type(load, column, "TEXT");
     } else if (type.type == STRICT_DECIMAL) {
         status = try_type(load, column, "DECIMAL");
-        load->columns[column].is_new_decimal = status == SDB_OK && cells && first == NO_VALUE;
+        if (status == SDB_OK && cells && first == NO_VALUE)
+            load->columns[column].code_test = CODES_OF_ONE_VALUE;
     } else if (!has_note) {
         status = try_type(load, column, "ANY");
     }
@@ -172,7 +189,8 @@ sdb_status sdb__load_decide_column(struct table_load *load, unsigned column)
         return SDB_OK;
     }
     read_cells_as(cells, SDB_READER_TEXT);
-    return sdb__load_alter(load, column, "", "TEXT");
+    load->columns[column].code_test = CODE_IN_DECIMAL;
+    return SDB_OK;
 }
 
 sdb_status sdb__load_separate_codes(struct table_load *load)
@@ -180,10 +198,8 @@ sdb_status sdb__load_separate_codes(struct table_load *load)
     for (unsigned i = 0; i < load->count; i++) {
         sdb_status status;
 
-        if (!load->columns[i].is_new_decimal) continue;
-        status = probe_stored_values(load, load->names[i], "",
-                                     "WHERE instr(v::TEXT, '.') GROUP BY v "
-                                     "HAVING min(length(v::TEXT)) < max(length(v::TEXT))");
+        if (!load->columns[i].code_test) continue;
+        status = probe_stored_values(load, load->names[i], "", load->columns[i].code_test);
         if (status == SDB_OK) status = try_type(load, i, "TEXT");
         if (status != SDB_END) TRY(status);
     }

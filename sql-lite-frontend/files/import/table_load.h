@@ -7,8 +7,8 @@
 #include "sql-lite-frontend/method/import_hooks.h"
 
 struct loaded_column {
-    bool is_varied;      /* its objects differ in their fields, so its type is only their shape */
-    bool is_new_decimal; /* its first values have made the table's undecided column DECIMAL */
+    bool is_varied;        /* its objects differ in their fields, so its type is only their shape */
+    const char *code_test; /* of an undecided column: run after the load, if it is not NULL */
 };
 
 struct table_load {

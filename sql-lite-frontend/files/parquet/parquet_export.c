@@ -6,6 +6,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/ascii.h"
+#include "engine/base/decimal.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_codec.h"
 #include "engine/formats/parquet/parquet_writer.h"
@@ -229,7 +230,21 @@ static int64_t number_at(const struct parquet_type *type, const void *data, size
     }
 }
 
-static sdb_status write_column(struct exporter *e, const struct parquet_field *field,
+/* A DECIMAL may hold text such as n/a or 007. It is then read back as TEXT, which keeps that. */
+static void check_decimal_hint(struct parquet_field *field, const struct value *values,
+                               size_t count)
+{
+    char text[DECIMAL_TEXT];
+    struct decimal d;
+
+    if (!field->type_hint || strcmp(field->type_hint, "DECIMAL") != 0) return;
+    for (const struct value *v = values; v < values + count && field->type_hint; v++)
+        if (!sdb__decimal_read(v->data, v->size, &d) || sdb__decimal_write(&d, text) != v->size ||
+            memcmp(text, v->data, v->size) != 0)
+            field->type_hint = NULL;
+}
+
+static sdb_status write_column(struct exporter *e, struct parquet_field *field,
                                const struct arrow_path *path)
 {
     const struct ArrowArray *array = path->arrays[path->count - 1];
@@ -254,6 +269,7 @@ static sdb_status write_column(struct exporter *e, const struct parquet_field *f
                                   : value_int(number_at(type, array->buffers[1], row));
         }
     }
+    check_decimal_hint(field, values, count);
     if (!field->parent) return sdb__parquet_writer_add(&e->writer, rows, validity, values, count);
     TRY(sdb__arrow_levels(e->arena.allocator, path, &e->levels));
     return sdb__parquet_writer_add_nested(&e->writer, (size_t)path->arrays[0]->length,
@@ -266,8 +282,10 @@ static sdb_status write_column(struct exporter *e, const struct parquet_field *f
 static sdb_status write_leaves(struct exporter *e, const struct ArrowArray *array,
                                struct arrow_path *path)
 {
+    struct parquet_field *fields = (void *)e->fields.data;
+
     assert(array->n_children || path->count);
-    if (!array->n_children) return write_column(e, &e->writer.fields[e->writer.next_field], path);
+    if (!array->n_children) return write_column(e, &fields[e->writer.next_field], path);
     for (int64_t i = 0; i < array->n_children; i++) {
         path->arrays[path->count++] = array->children[i];
         TRY(write_leaves(e, array->children[i], path));

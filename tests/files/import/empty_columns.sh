@@ -23,6 +23,9 @@ cells zoned 2024-01-31T10:00:00+02:00
 cells dotted 1.2.10
 cells unclear '"1,234"'
 cells truth true
+cells words n/a
+cells days 31.01.2024
+cells sixteen 48.85837009999999 0.00001
 values="SELECT group_concat(v, ' ') FROM t"
 type="SELECT type FROM pragma_table_info('t') WHERE name = 'v'"
 
@@ -75,6 +78,32 @@ for setting in sqlite:import standard:copy; do
     done
     load truth
     gives '1' "true is found in both forms" "SELECT count(*) FROM t WHERE v = 'true' AND v = 1"
+    load truth words truth
+    gives 'ANY;2' "a word decides nothing" "$type" "SELECT count(*) FROM t WHERE v = 'true'"
+    load days words days
+    gives '2024-01-31 n/a 2024-01-31' "also between dates" "$values"
+    load reals words prices words
+    gives 'DECIMAL;9.5 10.5 n/a 9.50 10.25 n/a;2|20.75;4;2' "or between decimals" \
+        "$type" "$values" \
+        "SELECT count(*), sum(v) FROM t WHERE v > 10 AND v <> 'n/a'" \
+        "SELECT count(*) FROM t WHERE v IN ('n/a', 9.5)" \
+        "SELECT sum(CASE v WHEN 'n/a' THEN 1 END) FROM t"
+    gives '9.5 10.5 n/a 9.50 10.25 n/a' "Parquet returns it" "COPY t TO 'out.parquet'" \
+        "SELECT group_concat(v, ' ') FROM 'out.parquet'"
+    load prices
+    gives '9.50 10.25 SW1A 007 8.5;4;ok' "a decimal takes any text" \
+        "INSERT INTO t VALUES (2, 'SW1A'), (3, '007'), (4, 8.5); CREATE TABLE u AS FROM t" \
+        "$values" "SELECT count(*) FROM u WHERE v <> 'SW1A'" "PRAGMA integrity_check"
+    declared="CREATE TABLE t(id INTEGER, v /* sdb:undecided */ ANY) STRICT"
+    declared="$declared; INSERT INTO t VALUES (1, 5), (2, '007')"
+    load prices
+    gives '5 007 9.50 10.25' "and keeps the text that was stored" "$values"
+    declared="$declared, (3, x'ff')"
+    load mixed
+    gives 'ANY;1' "a blob does not become text" "$type" "SELECT count(*) FROM t WHERE v = x'ff'"
+    declared=
+    load sixteen prices
+    gives '48.85837009999999 0.00001 9.50 10.25' "a stored real gains no digit" "$values"
 
     # Release 0.5.0 wrote no note.
     declared="CREATE TABLE t(id INTEGER, v ANY) STRICT; INSERT INTO t VALUES (1, NULL)"
@@ -91,9 +120,16 @@ done
 
 dialect=sqlite way=import declared=
 load
-"$sdb" t.sdb "CREATE MATERIALIZED VIEW m AS SELECT v, count(*) AS n FROM t GROUP BY v"
+"$sdb" t.sdb "CREATE MATERIALIZED VIEW m AS SELECT v, count(*) AS n FROM t GROUP BY v" \
+    "CREATE INDEX by_value ON m(v)"
+for name in digits prices mixed; do "$sdb" import t.sdb $name.csv --table t >.out 2>&1; done
+gives 'TEXT;10115 20095 9.50 10.25 10115 SW1A 1AA;2;ok' "a maintained view follows the type" \
+    "$type" "$values" "SELECT n FROM m WHERE v = '10115'" "PRAGMA integrity_check"
+load
+"$sdb" t.sdb "CREATE MATERIALIZED VIEW m REFRESH ON DEMAND AS SELECT v FROM t"
 for name in mixed versions; do "$sdb" import t.sdb $name.csv --table t >.out 2>&1; done
-gives 'ANY;10115 SW1A 1AA 1.10 1.1' "a view keeps the type, but no digit is lost" "$type" "$values"
+gives 'ANY;10115 SW1A 1AA 1.10 1.1' "another view keeps the type, but no digit is lost" "$type" \
+    "$values"
 
 load
 { echo id,v; awk 'BEGIN { while (++n < 10500) print n ",7" }'; echo 0,007; } >late.csv
