@@ -27,11 +27,14 @@ static sdb_status refuse_loss(struct json part, const char *verb, struct strict 
 }
 
 /* The type bounds the depth. The cast reports a value of another kind. */
-static sdb_status check_members(struct arena *arena, struct json value, struct strict type)
+sdb_status sdb__nested_check_loss(struct arena *arena, struct json value, struct strict type)
 {
-    const struct nested_type *nested = sdb__nested_type(type);
+    const struct nested_type *nested = strict_is_nested(type) ? sdb__nested_type(type) : NULL;
     struct json_steps steps = {.of = value};
 
+    if (!nested)
+        return strict_is_integer(type) && is_fractional_member(value)
+                   ? refuse_loss(value, "round", type) : SDB_OK;
     if (*value.from != (type.type == STRICT_LIST ? '[' : '{')) return SDB_OK;
     for (unsigned i = 0; sdb__json_next(&steps); i++) {
         unsigned at = type.type == STRICT_LIST ? 0 : i;
@@ -47,10 +50,7 @@ static sdb_status check_members(struct arena *arena, struct json value, struct s
             at = sdb__nested_field_find(nested->fields, nested->count, name);
         }
         if (at >= nested->count) return refuse_loss(steps.key, "drop the field", type);
-        if (strict_is_nested(nested->fields[at].type))
-            TRY(check_members(arena, steps.value, nested->fields[at].type));
-        else if (strict_is_integer(nested->fields[at].type) && is_fractional_member(steps.value))
-            return refuse_loss(steps.value, "round", type);
+        TRY(sdb__nested_check_loss(arena, steps.value, nested->fields[at].type));
     }
     return SDB_OK;
 }
@@ -65,7 +65,7 @@ static sdb_status guard_nested(const struct call *call, const struct value *cons
     *out = *args[0];
     if (out->type != VALUE_TEXT || !out->size || !sdb__json_whole(out->data, out->size, &whole))
         return SDB_OK;
-    return check_members(call->arena, whole, strict_from_code(args[1]->i));
+    return sdb__nested_check_loss(call->arena, whole, strict_from_code(args[1]->i));
 }
 
 void sdb__nested_guard(struct parse *p, struct expr **at, struct strict type)
@@ -80,6 +80,6 @@ void sdb__nested_guard(struct parse *p, struct expr **at, struct strict type)
         return;
     call = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
     sdb__call_append(p, call, value_int(strict_to_code(type)));
-    if (strict_is_nested(from)) sdb__expr_set_type(p, call, from);
+    if (strict_is_nested(type_or_shape(from))) sdb__expr_set_type(p, call, from);
     if (p->status == SDB_OK) *at = call;
 }

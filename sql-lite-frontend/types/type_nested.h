@@ -46,7 +46,10 @@ void sdb__call_append(struct parse *p, struct expr *call, struct value v);
 
 /* ---- nested_guard.c ----------------------------------------------------------------------- */
 
-/* Makes *at fail if a cast to the list or struct type would drop a field or round a number. */
+/* SDB_CONSTRAINT: a cast of the value to the type would drop a field or round a number. */
+SDB_MUST_USE sdb_status sdb__nested_check_loss(struct arena *arena, struct json value,
+                                               struct strict type);
+/* Makes *at fail in that case. The type is a list or struct. */
 void sdb__nested_guard(struct parse *p, struct expr **at, struct strict type);
 
 /* ---- type_nested.c ------------------------------------------------------------------------ */

@@ -9,8 +9,11 @@
 
 void sdb__shape_cast(struct parse *p, struct expr **at, bool is_try)
 {
-    if (*at && strict_has_shape((*at)->strict))
-        sdb__nested_coerce(p, at, json_shape_of((*at)->strict), is_try);
+    if (!*at || !strict_has_shape((*at)->strict)) return;
+    const struct strict shape = json_shape_of((*at)->strict);
+
+    if (!is_try) sdb__nested_guard(p, at, shape);
+    sdb__nested_coerce(p, at, shape, is_try);
 }
 
 /* The node may also be an operand of another, as in BETWEEN. */
@@ -74,7 +77,10 @@ static sdb_status read_document_member(const struct call *call, const struct val
     if (is_list && position < 0)
         TRY(sdb__nested_count(args[0], position + length + 1, &length, &member));
     if (!member.from || member_is_null(member)) return SDB_OK;
-    if (!has_struct(field->type)) return sdb__json_member_cast(call->arena, member, field, out);
+    if (!has_struct(field->type)) {
+        TRY(sdb__nested_check_loss(call->arena, member, field->type));
+        return sdb__json_member_cast(call->arena, member, field, out);
+    }
     *out = member_text(member);
     out->subtype = SUBTYPE_JSON;
     return SDB_OK;
@@ -194,6 +200,15 @@ static bool merge_shape_member(struct nested_field *member, struct strict other)
            sdb__type_common(member->type, other, &member->type);
 }
 
+/* As in coalesce(items, '[]'). */
+static bool is_document_literal(const struct expr *x)
+{
+    struct json whole;
+
+    return expr_is_text_literal(x) && sdb__json_whole(x->value.data, x->value.size, &whole) &&
+           (*whole.from == '[' || *whole.from == '{');
+}
+
 bool sdb__shape_unify(struct parse *p, struct expr **const *slots, size_t count,
                       struct strict *out)
 {
@@ -206,7 +221,9 @@ bool sdb__shape_unify(struct parse *p, struct expr **const *slots, size_t count,
     for (size_t i = 0; i < count && status == SDB_OK; i++) {
         const struct strict type = (*slots[i])->strict, shape = type_or_shape(type);
 
-        if (type.type != STRICT_JSON && !expr_is_null_literal(*slots[i])) return false;
+        if (type.type != STRICT_JSON && !expr_is_null_literal(*slots[i]) &&
+            !is_document_literal(*slots[i]))
+            return false;
         if (!strict_has_shape(type)) continue;
         if (!all.type) all = shape;
         if (all.type != shape.type) return false;

@@ -16,7 +16,7 @@ void sdb__shape_cast(struct parse *p, struct expr **at, bool is_try);
 bool sdb__shape_operands(struct parse *p, struct expr *x);
 /*
  * For expressions that get one type. Beside a list or struct, it casts them to their shapes. If all
- * are JSON or NULL, and one shape describes them, it sets *out and returns true.
+ * are documents or NULL, and one shape describes them, it sets *out and returns true.
  */
 bool sdb__shape_unify(struct parse *p, struct expr **const *slots, size_t count,
                       struct strict *out);

@@ -282,6 +282,18 @@ static bool has_mixed_node(const struct shape_node *node)
 
 bool sdb__shape_is_mixed(const struct json_shape *shape) { return has_mixed_node(&shape->root); }
 
+static bool has_wide_integer_node(const struct shape_node *node)
+{
+    for (const struct shape_node *child = node->children; child; child = child->next)
+        if (has_wide_integer_node(child)) return true;
+    return node->kinds == (SEEN_INTEGER | SEEN_WIDE);
+}
+
+bool sdb__shape_has_wide_integer(const struct json_shape *shape)
+{
+    return has_wide_integer_node(&shape->root);
+}
+
 static bool has_varied_node(const struct shape_node *node)
 {
     if (!is_list_or_struct(node)) return false;

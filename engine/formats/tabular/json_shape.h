@@ -40,6 +40,8 @@ SDB_MUST_USE sdb_status sdb__shape_type(const struct json_shape *shape, struct a
                                         const char **out_name);
 /* Whether a struct of that type has a field that some objects lack. */
 bool sdb__shape_varies(const struct json_shape *shape);
+/* Whether some member has only integers, of which a REAL would round one. */
+bool sdb__shape_has_wide_integer(const struct json_shape *shape);
 /* Whether some member has values of different kinds, such as numbers and strings. */
 bool sdb__shape_is_mixed(const struct json_shape *shape);
 

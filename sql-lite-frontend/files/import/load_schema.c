@@ -120,13 +120,14 @@ sdb_status sdb__load_find_column(const struct table_load *load, const char *name
 }
 
 /* Whether a column can get another type, which a materialized view or an engine may prevent. */
-static sdb_status may_rebuild(const struct table_load *load, const struct table *table, bool *out)
+static sdb_status may_rebuild(const struct table_load *load, const struct table *table, int number,
+                              bool *out)
 {
     sdb_status status = SDB_OK;
 
     if (table->spec) ASIDE(status = sdb__method_allows(table, ALLOW_ALTER));
     if (status == SDB_OK)
-        ASIDE(status = sdb__matviews_allow(load->sql->schema, table, NULL, "rebuild"));
+        ASIDE(status = sdb__matviews_allow_type(load->sql->schema, table, number, "rebuild"));
     *out = status == SDB_OK;
     return status == SDB_NOMEM ? SDB_NOMEM : SDB_OK;
 }
@@ -162,20 +163,27 @@ static bool warns_of_types(const struct table_load *load)
     return !legacy(load->sql, LEGACY_FEWER_WARNINGS);
 }
 
+static sdb_status run_widening(struct table_load *load, unsigned column, struct sql_text *text,
+                               const char *type)
+{
+    const char *name = load->names[column];
+
+    TRY(sdb__load_run(load, text));
+    if (warns_of_types(load) && strcmp(type, "ANY") != 0)
+        IMPORT_WARN(&load->options, "widened the column %s to %.200s", EXCERPT(name, strlen(name)),
+                    type);
+    return SDB_OK;
+}
+
 sdb_status sdb__load_alter(struct table_load *load, unsigned column, const char *note,
                            const char *type)
 {
-    const char *name = load->names[column];
     struct sql_text text = start_alteration(load, " ALTER COLUMN ", column);
 
     sdb__text_add(&text, " TYPE ");
     sdb__text_add(&text, note);
     sdb__text_add(&text, type);
-    TRY(sdb__load_run(load, &text));
-    if (warns_of_types(load) && strcmp(type, "ANY") != 0)
-        IMPORT_WARN(&load->options, "widened the column %s to %.200s", EXCERPT(name, strlen(name)),
-                    type);
-    return SDB_OK;
+    return run_widening(load, column, &text, type);
 }
 
 /* A member keeps its type, unless the file's values would be rounded or turned into text. */
@@ -270,6 +278,25 @@ static bool keep_member_exact(struct nested_field *member, struct strict before)
     return true;
 }
 
+/* A cast of a REAL member to DECIMAL would keep only 15 digits, unlike one of its JSON text. */
+static sdb_status alter_through_json(struct table_load *load, unsigned column, const char *type)
+{
+    struct sql_text text = start_alteration(load, " ALTER COLUMN ", column);
+
+    sdb__text_add(&text, " TYPE ");
+    sdb__text_add(&text, type);
+    sdb__text_add(&text, " USING ");
+    sdb__text_name(&text, load->names[column]);
+    sdb__text_add(&text, "::JSON::");
+    sdb__text_add(&text, type);
+    return run_widening(load, column, &text, type);
+}
+
+static bool keeps_real_member(struct nested_field *member, struct strict before)
+{
+    return member->type.type != STRICT_DECIMAL || before.type != STRICT_REAL;
+}
+
 /* Changes a column from `own` to `wide`, with DECIMAL for REAL if a stored integer needs it. */
 static sdb_status alter_without_rounding(struct table_load *load, unsigned column,
                                          struct strict own, struct strict *wide, bool is_json)
@@ -284,7 +311,13 @@ static sdb_status alter_without_rounding(struct table_load *load, unsigned colum
         status = find_rounded_value(load, load->names[column], own, *wide);
     if (status == SDB_OK) *wide = exact;
     else if (status != SDB_END) return status;
-    if (!is_json) return sdb__load_alter(load, column, "", sdb__strict_base_name(*wide));
+    if (!is_json) {
+        status = sdb__members_merge(&load->arena, *wide, own, keeps_real_member, &exact);
+        if (status == SDB_END)
+            return alter_through_json(load, column, sdb__strict_base_name(*wide));
+        TRY(status);
+        return sdb__load_alter(load, column, "", sdb__strict_base_name(*wide));
+    }
     sdb__note_write(&note, json_with_shape(*wide));
     TRY(sdb__text_keep(&note, &load->arena, &kept));
     return sdb__load_alter(load, column, kept, "JSON");
@@ -310,8 +343,8 @@ static sdb_status widen_column(struct table_load *load, unsigned column, struct 
 {
     const sdb_reader *reader = load->reader;
     const bool was_json = strict_has_shape(declared), is_inferred = load->is_inferred || was_json;
-    const bool is_mixed =
-        reader && sdb__shape_is_mixed(&reader->columns[reader->shown[column]].shape);
+    const struct json_shape *cells = reader ? &reader->columns[reader->shown[column]].shape : NULL;
+    const bool is_mixed = cells && sdb__shape_is_mixed(cells);
     const member_merge_fn merge = !is_inferred ? widen_member
                                   : is_mixed   ? widen_mixed_member : widen_inferred_member;
     const struct strict own = type_or_shape(declared);
@@ -328,8 +361,14 @@ static sdb_status widen_column(struct table_load *load, unsigned column, struct 
         status = SDB_END;
     if (status == SDB_END) return sdb__load_alter(load, column, "", "JSON");
     TRY(status);
+    if (is_inferred && own.type == other.type && cells && sdb__shape_has_wide_integer(cells))
+        TRY(sdb__members_merge(&load->arena, both, other, keep_member_exact, &both));
     if (both.nested != own.nested || is_json != was_json)
-        TRY(alter_without_rounding(load, column, own, &both, is_json));
+        status = alter_without_rounding(load, column, own, &both, is_json);
+    /* A member of type ANY had numbers or strings, and the file has lists or objects there. */
+    if (status == SDB_INVALID && is_inferred && may_alter && sdb_sql_txn(load->sql))
+        return sdb__load_alter(load, column, "", "JSON");
+    TRY(status);
     return own.type == other.type && !is_json && warns_of_types(load)
                ? warn_of_narrow_member(load, load->names[column], both, other) : SDB_OK;
 }
@@ -357,7 +396,7 @@ static sdb_status fit_column(struct table_load *load, unsigned column)
                     "can give it the type %.200s", EXCERPT(name, strlen(name)), declared);
     if (target->is_undecided) return sdb__load_decide_column(load, column);
     if (!strict_is_nested(type_or_shape(own)) || (load->copy && !load->is_inferred)) return SDB_OK;
-    TRY(may_rebuild(load, table, &may_alter));
+    TRY(may_rebuild(load, table, number, &may_alter));
     if (!may_alter && strict_has_shape(own)) return SDB_OK;
     return widen_column(load, column, own, other, may_alter);
 }

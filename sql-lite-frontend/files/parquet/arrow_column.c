@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
 #include "sql-lite-frontend/types/nested_value.h"
+#include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
 __extension__ typedef __int128 int128;
@@ -277,7 +278,7 @@ static sdb_status add_strict(struct arrow_column *c, struct value v, uint64_t ro
 /* ---- lists and structs -------------------------------------------------------------------- */
 
 static sdb_status add_to_child(struct arrow_column *c, unsigned number, struct json member,
-                                      bool is_settled)
+                               bool is_settled)
 {
     struct arrow_column *child = &c->children[number];
     struct value v;
@@ -320,10 +321,15 @@ static sdb_status add_shaped_document(struct arrow_column *c, struct value v, ui
                                       bool is_settled)
 {
     struct arena arena = {.allocator = memory};
-    sdb_status status = sdb__nested_cast(&arena, strict_of(STRICT_JSON), c->strict, false, &v);
+    sdb_status status = SDB_OK;
+    struct json whole;
 
-    if (status == SDB_INVALID)
-        status = sdb__status_add(status, "column \"%s\" needs a cast to JSON", c->name);
+    if (v.type == VALUE_TEXT && v.size && sdb__json_whole(v.data, v.size, &whole))
+        status = sdb__nested_check_loss(&arena, whole, c->strict);
+    if (status == SDB_OK)
+        status = sdb__nested_cast(&arena, strict_of(STRICT_JSON), c->strict, false, &v);
+    if (status == SDB_INVALID || status == SDB_CONSTRAINT)
+        status = sdb__status_add(SDB_INVALID, "column \"%s\" needs a cast to JSON", c->name);
     if (status == SDB_OK) status = add_nested(c, v, row, is_settled);
     sdb__arena_done(&arena);
     return status;

@@ -53,9 +53,19 @@ gives '|;31.0|;2.5|1;ok' "a later file adds to the shape" "import b.jsonl --tabl
     "SELECT who.age, who['a*/b'] FROM t" "PRAGMA integrity_check"
 "$sdb" t.sdb .dump | "$sdb" dumped.sdb
 is "$("$sdb" dumped.sdb "SELECT max(who['a*/b']) FROM t" 2>&1)" 1 "a dump keeps the shape"
-gives '3|ann' "a view keeps the shape, but not a later file out" \
-    "CREATE MATERIALIZED VIEW m AS SELECT id FROM copied" "import b.jsonl --table copied" \
-    "SELECT count(*), min(who.name) FROM copied"
+gives '33.5;1;ok' "a maintained view follows the shape" \
+    "CREATE MATERIALIZED VIEW m AS SELECT sum(who.age) FROM copied" \
+    "import b.jsonl --table copied" "FROM m" "SELECT max(who['a*/b']) FROM copied" \
+    "PRAGMA integrity_check"
+gives '2|0' "a document in quotes has the shape beside it" \
+    "SELECT max(len(coalesce(items, '[]'))), min(len(coalesce(items, '[]'))) FROM copied"
+"$sdb" t.sdb "CREATE TABLE r AS FROM c" \
+    "UPDATE r SET who = '{\"age\":2.5}', items = '[{\"q\":0.5}]'"
+for reading in "SELECT who.age FROM r" "SELECT i.q FROM r, unnest(items) AS u(i)" \
+    "COPY r TO 'out.parquet'"; do
+    run "$sdb" t.sdb "$reading"
+    like "$status:$err" '1:*would round*.5*' "a shape rounds nothing in $reading"
+done
 run "$sdb" t.sdb "INSERT INTO c(who) VALUES ('{\"age\":\"old\"}')" "SELECT max(who.age) FROM c"
 like "$status:$err" '1:*old*INTEGER*' "a member of another type is an error where it is read"
 
@@ -82,6 +92,19 @@ run "$sdb" t.sdb "INSERT INTO declared VALUES ({'a': 1.4})" "INSERT INTO declare
     o FROM 'fraction.jsonl')" "SELECT sum(o.a) FROM declared" \
     "INSERT INTO declared SELECT who FROM 'same.jsonl'"
 like "$out:$err" '3:*the field "name"*' "a declared type rounds, but drops no field of a file"
+
+members() { # one file for each value
+    "$sdb" t.sdb "DROP TABLE IF EXISTS n"
+    for value; do
+        echo "{\"v\":$value}" >n.jsonl
+        "$sdb" import t.sdb n.jsonl --table n >.out 2>&1
+    done
+    gives "$(printf '%s;' "$@" | sed 's/;$//')" "later files keep $*" "FROM n"
+}
+members '{"a":1.5}' '{"a":1234567890123456789}'
+members '[1.5]' '[9007199254740993]' '[12345678901234567890123]'
+members '{"a":48.85837009999999}' '{"a":0.12345678901234567890123}'
+members '[1]' '["a"]' '[{"a":1}]'
 
 awk 'BEGIN { while (++n < 10500) printf "{\"o\":{\"a\":1%s}}\n", n < 10400 ? ",\"b\":2" : "" }' \
     >late.jsonl
