@@ -44,12 +44,14 @@ enum {
     /* results of semantics version 5, failed values of VIRTUAL columns, or FTS5 locales */
     FEATURE_SQL_3_54 = 1 << 17,
     FEATURE_SQL_CHUNKS = 1 << 18, /* rows may refer to values that are stored in chunks */
+    FEATURE_SQL_SHAPES = 1 << 19, /* results of semantics version 6 */
     /* those that this library knows */
     SUPERBLOCK_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
                           FEATURE_DENSE | FEATURE_LSM | FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS |
                           FEATURE_SQL_METHODS | FEATURE_SQL_ENGINES | FEATURE_PREPARED |
                           FEATURE_SQL_TYPES | FEATURE_SQL_TIME_KEYS | FEATURE_SQL_GEOGRAPHY |
-                          FEATURE_SQL_STANDARD | FEATURE_SQL_3_54 | FEATURE_SQL_CHUNKS,
+                          FEATURE_SQL_STANDARD | FEATURE_SQL_3_54 | FEATURE_SQL_CHUNKS |
+                          FEATURE_SQL_SHAPES,
     /* These describe the pages of one file, and applying a commit sets them where needed. */
     FILE_LOCAL_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
                           FEATURE_DENSE | FEATURE_LSM | FEATURE_PREPARED | FEATURE_ENCRYPTED,

@@ -33,6 +33,7 @@ uint32_t sdb__schema_semantics_features(int version)
 {
     uint32_t features = FEATURE_SQL_SEMANTICS;
 
+    if (version >= SEMANTICS_SHAPES) features |= FEATURE_SQL_SHAPES;
     if (version >= SEMANTICS_MODIFIERS) features |= FEATURE_SQL_3_54;
     if (version >= SEMANTICS_COMPARISONS) features |= FEATURE_SQL_TIME_KEYS;
     if (version == SEMANTICS_GEOGRAPHY) features |= FEATURE_SQL_GEOGRAPHY;

@@ -25,6 +25,7 @@ enum {
     FORMAT_LEVEL_0_3,
     FORMAT_LEVEL_0_4,
     FORMAT_LEVEL_0_5,
+    FORMAT_LEVEL_0_6,
     FORMAT_LEVEL_END,
     FORMAT_LEVEL_CURRENT = FORMAT_LEVEL_END - 1,
     FORMAT_LEVEL_PIECES = FORMAT_LEVEL_0_3 /* the first that has transactions in pieces */

@@ -43,7 +43,7 @@ static const struct old_format old_formats[] = {
     {"nocase_keys", "NOCASE keys", "up to 0.2.0",
      "searches them, and scans once before it trusts their order",
      "a write to the table, or REINDEX", has_nocase_keys},
-    {"stored_results", "stored results of expressions", "up to 0.4.0",
+    {"stored_results", "stored results of expressions", "up to 0.5.0",
      "verifies an index or view once, and computes generated columns",
      "a write to the table, or REINDEX", has_stale_results},
     {"duplicate_keys", "duplicate keys", "a migration or a dump, from 0.2.0",

@@ -16,6 +16,7 @@
 /* The last version that changed a stored result, given the text of the table, which may be NULL. */
 static int version_in_table(const struct entry *entry, const char *table_text, bool is_exact)
 {
+    if (sdb__semantics_reads_shape(entry->kind, entry->text, table_text)) return SEMANTICS_SHAPES;
     return sdb__semantics_corrections(entry, table_text, is_exact)
                ? SEMANTICS_MODIFIERS : sdb__semantics_before_corrections(entry, table_text);
 }
@@ -103,10 +104,10 @@ void sdb__semantics_load(sdb_db *db, const struct made_list *list, const struct 
     made->semantics_needed = !before ? sdb__semantics_loaded(list, entry)
                              : before->has_exact_semantics ? SEMANTICS_MODIFIERS
                                                            : before->semantics_needed;
-    if (made->semantics_needed != SEMANTICS_MODIFIERS) return;
+    if (made->semantics_needed < SEMANTICS_MODIFIERS) return;
     if (strcmp(entry->kind, "view") == 0) { /* sdb__semantics_find_stale_views decides again */
         made->semantics_needed = 0;
-    } else if (sdb__semantics_may_be_exact(db)) {
+    } else if (made->semantics_needed == SEMANTICS_MODIFIERS && sdb__semantics_may_be_exact(db)) {
         made->semantics_needed =
             version_in_table(entry, sdb__semantics_table_text(list, entry), true);
         made->has_exact_semantics = true;

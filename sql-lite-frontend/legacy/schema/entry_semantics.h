@@ -30,7 +30,7 @@ bool sdb__semantics_compares_typed_column(const struct entry *entry, const char 
 /* The corrections of SEMANTICS_MODIFIERS that an index or table may have: enum correction. */
 unsigned sdb__semantics_corrections(const struct entry *entry, const char *table_text,
                                     bool is_exact);
-/* The version that it needs without those. */
+/* The version that it needs without those and SEMANTICS_SHAPES. */
 int sdb__semantics_before_corrections(const struct entry *entry, const char *table_text);
 /* The groups of names that were not built in in version 0.2.0. These bits are stored. */
 enum { NEW_NAMES_ANALYTIC = 1, NEW_NAMES_VECTOR = 2, NEW_NAMES_VECTOR_TYPE = 4,
@@ -44,6 +44,8 @@ enum { NAME_SLOTS = 4093 };
 uint16_t sdb__semantics_name_slot(struct token name);
 /* The corrections that the text of a maintained view may have if it reads `table`. */
 unsigned sdb__semantics_of_view(const char *text, const struct entry *table, bool is_exact);
+/* Whether an index, a table or a maintained view may store a result that a shape decides. */
+bool sdb__semantics_reads_shape(const char *kind, const char *text, const char *table_text);
 
 static inline bool entry_names_nocase(const struct entry *entry)
 {

@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/legacy/schema/comparisons.h"
+#include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 #define QUERY "query" /* as a kind of definition: all of its text is stored expressions */
@@ -588,6 +589,39 @@ static bool may_compare_time_difference(const char *kind, const char *text, cons
            highest_score(kind, text, is_given_word, "-") &&
            highest_score(kind, text, is_given_word, "0") &&
            highest_score(kind, text, is_comparison_token, NULL);
+}
+
+/* ---- JSON with a shape -------------------------------------------------------------------- */
+
+struct shaped_names {
+    bool is_shaped[NAME_SLOTS];
+    const char *end;
+    const char **document; /* the first argument of the last call that reads it as plain JSON */
+};
+
+static int is_use_of_shape(const void *context, struct token token, struct token next)
+{
+    const struct shaped_names *names = context;
+    const char *after = next.text + next.size;
+
+    if (is_call_of("json_extract", token, next) || is_call_of("json_array_length", token, next))
+        *names->document = next_word(&after, names->end).text;
+    if (is_word(token, "*")) return is_word(next, ",") || is_word(next, "from");
+    return names->is_shaped[sdb__semantics_name_slot(token)] && !starts_with(next, "->") &&
+           (token.text != *names->document || !(is_word(next, ",") || is_word(next, ")")));
+}
+
+bool sdb__semantics_reads_shape(const char *kind, const char *text, const char *table_text)
+{
+    if (!text || !table_text || !strstr(table_text, SHAPE_NOTE_START)) return false;
+    struct shaped_names names = {.end = strchr(text, 0), .document = &(const char *){NULL}};
+    const char *const end = strchr(table_text, 0);
+    const bool has_lists = sdb__dialect_is_standard(table_text, end, false);
+
+    for (struct token name; (name = sdb__next_term(&table_text, end, has_lists)).size;)
+        if (starts_with(sdb__note_after(table_text, end), SHAPE_NOTE_START))
+            names.is_shaped[sdb__semantics_name_slot(name)] = true;
+    return highest_score(strcmp(kind, "view") == 0 ? QUERY : kind, text, is_use_of_shape, &names);
 }
 
 /* ---- schema entries ----------------------------------------------------------------------- */

@@ -23,7 +23,8 @@ enum {
     SEMANTICS_TYPES,
     SEMANTICS_GEOGRAPHY,
     SEMANTICS_COMPARISONS,
-    SEMANTICS_MODIFIERS /* date modifiers and format() as in SQLite 3.54; conversions of text */
+    SEMANTICS_MODIFIERS, /* date modifiers and format() as in SQLite 3.54; conversions of text */
+    SEMANTICS_SHAPES     /* JSON with a shape is read as a list or struct */
 };
 
 /*

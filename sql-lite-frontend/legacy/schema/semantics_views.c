@@ -23,7 +23,7 @@ struct view_version {
     const char *text;
     bool is_named[NAME_SLOTS];
     bool is_exact;
-    unsigned corrections;
+    int version; /* that the tables so far need */
 };
 
 static bool is_keyword(struct token token, const char *word)
@@ -54,10 +54,15 @@ static bool begin_view(const struct entry *entry, struct view_version *out)
 
 static void add_table(struct view_version *view, const struct entry *entry)
 {
-    if (entry->text && strcmp(entry->kind, "table") == 0 &&
-        view->is_named[sdb__semantics_name_slot(
+    if (!entry->text || strcmp(entry->kind, "table") != 0 ||
+        !view->is_named[sdb__semantics_name_slot(
             (struct token){entry->name, (uint32_t)strlen(entry->name)})])
-        view->corrections |= sdb__semantics_of_view(view->text, entry, view->is_exact);
+        return;
+    if (sdb__semantics_reads_shape("view", view->text, entry->text) ||
+        sdb__semantics_reads_shape(entry->kind, entry->text, entry->text))
+        view->version = SEMANTICS_SHAPES;
+    else if (!view->version && sdb__semantics_of_view(view->text, entry, view->is_exact))
+        view->version = SEMANTICS_MODIFIERS;
 }
 
 sdb_status sdb__semantics_stored_view(sdb_db *db, sdb_txn *txn, const struct entry *entry, int *out)
@@ -87,19 +92,18 @@ sdb_status sdb__semantics_stored_view(sdb_db *db, sdb_txn *txn, const struct ent
     }
     sdb_cursor_close(cursor);
     sdb__arena_done(&arena);
-    *out = view.corrections ? SEMANTICS_MODIFIERS : 0;
+    *out = view.version;
     return status == SDB_END ? SDB_OK : status;
 }
 
-static unsigned corrections_among(const struct made_list *list, const struct entry *entry,
-                                  bool is_exact)
+static int version_among(const struct made_list *list, const struct entry *entry, bool is_exact)
 {
     struct view_version view;
 
     if (!begin_view(entry, &view)) return 0;
     view.is_exact = is_exact;
     for (size_t i = 0; i < list->count; i++) add_table(&view, &list->items[i].entry);
-    return view.corrections;
+    return view.version;
 }
 
 void sdb__semantics_find_stale_views(sdb_db *db, struct schema *schema, int database)
@@ -108,14 +112,15 @@ void sdb__semantics_find_stale_views(sdb_db *db, struct schema *schema, int data
 
     for (size_t i = 0; schema->has_materialized && i < list->count; i++) {
         struct made *made = &list->items[i];
+        const int needed =
+            made->data_state == INDEX_STALE ? 0 : version_among(list, &made->entry, false);
 
-        if (made->semantics >= SEMANTICS_MODIFIERS || made->data_state == INDEX_STALE ||
-            !corrections_among(list, &made->entry, false))
-            continue;
-        made->has_exact_semantics = sdb__semantics_may_be_exact(db);
-        if (made->has_exact_semantics && !corrections_among(list, &made->entry, true)) continue;
+        if (!needed || made->semantics >= needed) continue;
+        made->has_exact_semantics =
+            needed == SEMANTICS_MODIFIERS && sdb__semantics_may_be_exact(db);
+        if (made->has_exact_semantics && !version_among(list, &made->entry, true)) continue;
         schema->stale_entries += !made_needs_migration(made);
-        made->semantics_needed = SEMANTICS_MODIFIERS;
+        made->semantics_needed = needed;
         made->data_state = INDEX_STALE;
         if (made->table) made_set_table_state(made);
     }

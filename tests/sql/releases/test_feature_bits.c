@@ -14,6 +14,8 @@ static const struct {
 } writes[] = {
     {"INSERT INTO t VALUES (2, zeroblob(100000))", FEATURE_SQL_CHUNKS},
     {"CREATE INDEX i ON t(date(a, 'end of month'))", FEATURE_SQL_3_54},
+    {"CREATE TABLE s(l /* sdb:shape INT[] */ JSON) STRICT; CREATE INDEX n ON s(length(l))",
+     FEATURE_SQL_SHAPES},
     {"CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM t", FEATURE_SQL_STANDARD},
     {"CREATE TABLE k(at TIMESTAMP PRIMARY KEY) STRICT", FEATURE_SQL_TIME_KEYS},
     {"CREATE TABLE c AS SELECT DATE '2024-01-31' AS day", FEATURE_UNCHECKED_TABLES},

@@ -90,7 +90,7 @@ def member_is_down(sdb: str) -> None:
     """Its last level outlasts a restart of all the others."""
     def has_stored_levels(node: Node) -> bool:
         with open(f"{node.name}.sdb-raft/levels", "rb") as file:
-            return file.read()[9:28:9] == b"\4\4\4"
+            return file.read()[9:28:9] == b"\5\5\5"
 
     def restart(nodes: list[Node], forgets: bool) -> None:
         for node in nodes:
@@ -100,7 +100,7 @@ def member_is_down(sdb: str) -> None:
         for node in nodes:
             assert node.start(), node.log()
         leader = cluster.leader()
-        wait_for(lambda: sum(m["format"] == "0.5.0" for m in leader.status()["members"]) >= 2,
+        wait_for(lambda: sum(m["format"] == "0.6.0" for m in leader.status()["members"]) >= 2,
                  "the levels of the running members")
 
     with Cluster(sdb) as cluster:
@@ -109,11 +109,11 @@ def member_is_down(sdb: str) -> None:
                              has_stored_levels(node) for node in others), "the stored levels")
         down.stop()
         restart(others, False)
-        assert cluster.leader().status()["format"] == "0.5.0"
+        assert cluster.leader().status()["format"] == "0.6.0"
         restart(others, True)
         expect_refusal(cluster.leader(), f"member {down.id} at {down.address} has not confirmed")
         assert down.start(), down.log()
-        wait_for(lambda: cluster.leader().status()["format"] == "0.5.0", "its confirmation")
+        wait_for(lambda: cluster.leader().status()["format"] == "0.6.0", "its confirmation")
         expect(200, others, "POST", "/v1/sql", {"sql": NEW_STATEMENT})
 
 
