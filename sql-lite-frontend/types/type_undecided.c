@@ -89,6 +89,28 @@ void sdb__type_undecided_decimal(struct parse *p, struct expr *x)
     }
 }
 
+/* CASE v WHEN '7' THEN ..., if no WHEN has a number. */
+static void compare_undecided_case(struct parse *p, struct expr *x)
+{
+    bool has_imported_value = false;
+
+    for (const struct item *i = x->list.first; i; i = x->op == OP_AND ? i->next : i->next->next) {
+        if (sdb__param_spelled_type(p, i->expr) == STRICT_NONE) return;
+        has_imported_value |= spells_imported_value(p, i->expr);
+    }
+    if (has_imported_value) compare_undecided_as_text(p, &x->left);
+}
+
+/* code IN (SELECT v ...), where `code` is text. */
+static void search_undecided_as_text(struct parse *p, struct select *select)
+{
+    size_t count;
+    struct expr **const *slots = sdb__column_slots(p, select, 0, &count);
+
+    for (size_t i = 0; i < count && p->status == SDB_OK; i++)
+        compare_undecided_as_text(p, slots[i]);
+}
+
 void sdb__type_undecided(struct parse *p, struct expr *x)
 {
     if (p->status != SDB_OK || !x->left) return;
@@ -102,5 +124,11 @@ void sdb__type_undecided(struct parse *p, struct expr *x)
             search_imported_values(p, x);
         else if (x->select->column_count == 1 && x->select->columns->affinity == AFFINITY_TEXT)
             compare_undecided_as_text(p, &x->left);
+    } else if (x->kind == EXPR_IN && x->select && x->select->column_count == 1 &&
+               strict_is_undecided(x->select->columns->strict) && !x->select->limit &&
+               sdb__expr_type(x->left).type == STRICT_TEXT) {
+        search_undecided_as_text(p, x->select);
+    } else if (x->kind == EXPR_CASE && strict_is_undecided(x->left->strict)) {
+        compare_undecided_case(p, x);
     }
 }

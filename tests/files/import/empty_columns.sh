@@ -59,6 +59,9 @@ for setting in sqlite:import standard:copy; do
         "SELECT count(*) FROM t WHERE v BETWEEN '10000' AND '19999'" \
         "CREATE TABLE area(code TEXT); INSERT INTO area VALUES ('20095'), ('010115');
          SELECT count(*) FROM t JOIN area ON v = code"
+    gives '1;20095' "also in CASE and in a subquery" \
+        "SELECT sum(CASE v WHEN '10115' THEN 1 WHEN 'x' THEN 2 END) FROM t" \
+        "SELECT code FROM area WHERE code IN (SELECT v FROM t)"
     gives '2' "also text that was inserted, and with an index" \
         "CREATE INDEX i ON t(v); INSERT INTO t VALUES (2, '10115'), (3, 'x')" \
         "SELECT count(*) FROM t INDEXED BY i WHERE v = '10115'"
