@@ -20,9 +20,9 @@ OLD_STATEMENTS = ("CREATE TABLE days AS SELECT day FROM sale",
 
 
 def previous_format() -> str:
-    result = subprocess.run([PREVIOUS, ":memory:", f"CREATE TABLE note(a); {NEW_STATEMENT}"],
-                            capture_output=True)
-    return "0.3.0" if result.returncode else "0.4.0"
+    """Each release has a format level of its own. Release 0.3.0 prints the version 0.2.0."""
+    version = subprocess.check_output([PREVIOUS, "--version"], text=True).split()[1]
+    return "0.3.0" if version == "0.2.0" else version
 
 
 def replace_program(node: Node, program: str, load: Load) -> None:
@@ -96,7 +96,7 @@ def rolling(sdb: str) -> None:
             lead(cluster, second)
             wait_for(lambda: [r["format"] for r in second.call("GET", "/v1/replica")["replicas"]] ==
                      [old], "the replica's format")
-            if old == "0.4.0":
+            if old != "0.3.0":
                 use_new_format([second], everyone)
                 run_old_statements([second], everyone)
             load.advance()
