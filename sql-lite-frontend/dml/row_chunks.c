@@ -64,6 +64,13 @@ static sdb_status take_carried(const struct writer *w, const struct value *store
     return SDB_OK;
 }
 
+static bool may_hold_stand_ins(const struct writer *w)
+{
+    for (unsigned i = 0; i < w->table->column_count; i++)
+        if (writer_may_hold_stand_in(w, i)) return true;
+    return false;
+}
+
 static APART sdb_status put_with_chunks(struct writer *w, unsigned count, bool overwrites)
 {
     struct chunked_row row = writer_row(w, (sdb_slice){w->key.data, w->key.size});
@@ -71,9 +78,11 @@ static APART sdb_status put_with_chunks(struct writer *w, unsigned count, bool o
 
     if (!values) return SDB_NOMEM;
     memcpy(values, w->row, count * sizeof *values);
-    if (overwrites && row.chunks) {
+    if (overwrites && row.chunks && may_hold_stand_ins(w)) {
         TRY(read_stored_values(w, row.key, &old));
         TRY(take_carried(w, old, values));
+    } else if (overwrites && row.chunks) {
+        TRY(sdb__row_read_references(&row, &w->eval.texts, &old));
     }
     return sdb__row_store(&row, old, values, count, &w->eval.texts, &w->record);
 }

@@ -130,6 +130,9 @@ SDB_MUST_USE sdb_status sdb__row_decode(const struct table *table, sdb_slice rec
 SDB_MUST_USE sdb_status sdb__row_store(struct chunked_row *row, const struct value *old,
                                        struct value *values, unsigned count, struct arena *arena,
                                        struct buffer *record);
+/* Decodes the record under row->key. NULL: there is none, or it is large and has no reference. */
+SDB_MUST_USE sdb_status sdb__row_read_references(const struct chunked_row *row, struct arena *arena,
+                                                 struct value **out_values);
 /* Deletes the chunks of the record that is stored under row->key, if any. The record stays. */
 SDB_MUST_USE sdb_status sdb__row_delete_chunks(struct chunked_row *row, struct arena *arena);
 /* Moves the row with this record to the free key `to`. None of them may lie in the transaction. */

@@ -146,13 +146,14 @@ static sdb_status rule_out_references(const struct chunked_row *row, struct aren
     return sdb__large_row_outline(&large, &columns, &found);
 }
 
-sdb_status sdb__row_delete_chunks(struct chunked_row *row, struct arena *arena)
+sdb_status sdb__row_read_references(const struct chunked_row *row, struct arena *arena,
+                                    struct value **out_values)
 {
-    const unsigned count = row->table->column_count;
-    struct value *old = sdb__arena_alloc(arena, count * sizeof *old);
+    struct value *old = sdb__arena_alloc(arena, row->table->column_count * sizeof *old);
     sdb_slice record;
     sdb_status status;
 
+    *out_values = NULL;
     if (!old) return SDB_NOMEM;
     status = sdb__get_unless_large(row->txn, row->table->keyspace, row->key, &record);
     if (status == SDB_OK && !record.size) {
@@ -161,8 +162,16 @@ sdb_status sdb__row_delete_chunks(struct chunked_row *row, struct arena *arena)
         status = sdb_get(row->txn, row->table->keyspace, row->key, &record);
     }
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
-    TRY(sdb__row_decode(row->table, record, arena, old));
-    for (unsigned i = 0; i < count; i++)
+    *out_values = old;
+    return sdb__row_decode(row->table, record, arena, old);
+}
+
+sdb_status sdb__row_delete_chunks(struct chunked_row *row, struct arena *arena)
+{
+    struct value *old;
+
+    TRY(sdb__row_read_references(row, arena, &old));
+    for (unsigned i = 0; old && i < row->table->column_count; i++)
         if (value_is_reference(&old[i])) TRY(sdb__chunks_delete(row, &old[i]));
     return SDB_OK;
 }

@@ -108,6 +108,16 @@ START_TEST(a_delete_reads_no_large_value)
 }
 END_TEST
 
+START_TEST(an_update_does_not_read_the_value_that_it_replaces)
+{
+    make_videos("");
+    DO("PRAGMA inline_values = 0; INSERT INTO v(id, data) VALUES(6, zeroblob(5000))");
+    expect_no_whole_row("BEGIN; UPDATE v SET data = x'01' WHERE id = 2; SELECT changes()", "1");
+    GIVES("COMMIT; SELECT hex(data), length(note) FROM v WHERE id = 2; PRAGMA integrity_check",
+          "01|201;ok");
+}
+END_TEST
+
 START_TEST(a_large_row_may_also_have_chunks)
 {
     DO("CREATE TABLE w(big, a, b, c, d, e, last); INSERT INTO w SELECT zeroblob(9000), t, t, t, t, "
@@ -162,6 +172,7 @@ int main(void)
     tcase_add_loop_test(cases, queries_read_only_the_columns_that_they_use, 0, COUNT(kinds));
     tcase_add_loop_test(cases, an_update_keeps_the_values_that_it_does_not_read, 0, COUNT(kinds));
     tcase_add_test(cases, a_delete_reads_no_large_value);
+    tcase_add_test(cases, an_update_does_not_read_the_value_that_it_replaces);
     tcase_add_test(cases, a_large_row_may_also_have_chunks);
     tcase_add_loop_test(cases, a_blob_handle_outlives_statements_and_changes_of_other_columns, 0,
                         5);
