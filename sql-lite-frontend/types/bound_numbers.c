@@ -55,10 +55,11 @@ static struct strict meet_integers(struct parse *p, struct expr **const *slots, 
 {
     bool may_have_fraction = false;
 
-    if (meeting == IN_PREFERENCE && is_bound_fraction(p, *slots[0])) return computed_decimal();
+    if (meeting >= IN_PREFERENCE && is_bound_fraction(p, *slots[0])) return computed_decimal();
     for (size_t i = 0; i < count; i++) {
         if (!is_bound_fraction(p, *slots[i]) && !may_pass_bound_text(p, *slots[i])) continue;
-        if (!sdb__expr_walk_deep(*slots[i], is_no_long_decimal, p)) return computed_decimal();
+        if ((!i || meeting != IN_NULLIF) && !sdb__expr_walk_deep(*slots[i], is_no_long_decimal, p))
+            return computed_decimal();
         may_have_fraction = true;
     }
     if (!may_have_fraction) return strict_of(STRICT_INTEGER);

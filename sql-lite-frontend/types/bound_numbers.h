@@ -14,7 +14,8 @@ enum meeting {
     IN_COMPOUND,
     IN_ORDERING,
     IN_CHOICE,
-    IN_PREFERENCE /* a choice that returns its first operand, or another only if that is NULL */
+    IN_PREFERENCE, /* a choice that returns its first operand, or another only if that is NULL */
+    IN_NULLIF      /* it returns only the first */
 };
 
 bool sdb__expr_has_param(struct expr *x);

@@ -8,13 +8,16 @@
 /* What is kept as it was bound. */
 enum { KEEPS_ZONE = 1, KEEPS_TEXT = 2, KEEPS_EXCESS = 4 };
 
-/* Whether a call that is not yet resolved may return the argument `arg`. */
-static bool returns_argument(const struct expr *call, const struct item *arg, unsigned position)
+/* What the argument `arg` of a call keeps of `keeps`. The call is not yet resolved. */
+static unsigned argument_keeps(const struct expr *call, const struct item *arg, unsigned position,
+                               unsigned keeps)
 {
-    if (sdb__words_contain("iif if", call->name)) return position % 2 || !arg->next;
-    if (sdb__words_contain("nullif", call->name)) /* a number beside it compares as one */
-        return !position && arg->next && expr_is_text_literal(arg->next->expr);
-    return sdb__words_contain("coalesce ifnull", call->name);
+    if (sdb__words_contain("iif if", call->name)) return position % 2 || !arg->next ? keeps : 0;
+    if (!sdb__words_contain("nullif", call->name))
+        return sdb__words_contain("coalesce ifnull", call->name) ? keeps : 0;
+    if (position || !arg->next || arg->next->expr->kind != EXPR_VALUE) return 0;
+    /* Beside a number, text must become one for the comparison, unless no real equals it. */
+    return expr_is_text_literal(arg->next->expr) ? keeps : keeps & ~(unsigned)KEEPS_TEXT;
 }
 
 /* `keeps` applies to `x` itself, and `branch_keeps` to the values that it chooses among. */
@@ -39,9 +42,11 @@ static void keep_bound_values(struct parse *p, struct expr *x, unsigned keeps,
             if (position++ % 2) keep_bound_values(p, i->expr, branch_keeps, branch_keeps);
         if (x->right) keep_bound_values(p, x->right, branch_keeps, branch_keeps);
     } else if (x->kind == EXPR_CALL && x->name) {
-        for (const struct item *i = x->list.first; i; i = i->next)
-            if (returns_argument(x, i, position++))
-                keep_bound_values(p, i->expr, branch_keeps, branch_keeps);
+        for (const struct item *i = x->list.first; i; i = i->next) {
+            const unsigned kept = argument_keeps(x, i, position++, branch_keeps);
+
+            if (kept) keep_bound_values(p, i->expr, kept, kept);
+        }
     }
 }
 

@@ -178,9 +178,10 @@ static void unify_branches(const struct typing *t, struct expr *x)
     if (x->right) slots[count++] = &x->right;
     convert_text_branches(t, slots, count);
     (void)unify_plain_types(t, slots, count,
-                            sdb__expr_calls(x, " least greatest ")           ? IN_ORDERING
-                            : sdb__expr_calls(x, " coalesce ifnull nullif ") ? IN_PREFERENCE
-                                                                             : IN_CHOICE);
+                            sdb__expr_calls(x, " least greatest ")    ? IN_ORDERING
+                            : sdb__expr_calls(x, " coalesce ifnull ") ? IN_PREFERENCE
+                            : sdb__expr_calls(x, " nullif ")          ? IN_NULLIF
+                                                                      : IN_CHOICE);
 }
 
 /* ---- comparisons -------------------------------------------------------------------------- */

@@ -139,6 +139,9 @@ START_TEST(a_real_does_not_round_a_long_bound_number)
         ck_assert_str_eq(with_bound("SELECT coalesce(?, x) FROM t", NULL, kept[i]), kept[i]);
     ck_assert_str_eq(with_bound("SELECT typeof(coalesce(?, x)) FROM t", NULL,
                                 "0.30000000000000004"), "DOUBLE");
+    ck_assert_str_eq(with_bound("SELECT nullif(?, 0.5)", NULL, LONG_DECIMAL), LONG_DECIMAL);
+    ck_assert_str_eq(with_bound("SELECT typeof(nullif(n, ?)) FROM t", NULL, LONG_DECIMAL),
+                     "INTEGER");
     ck_assert_str_eq(with_bound("SELECT greatest(?, x) FROM t", NULL, LONG_DECIMAL), LONG_DECIMAL);
     OK(sdb_stmt_prepare(sql, "SELECT coalesce(?, x) FROM t", SDB_SQL_WHOLE, &stmt, NULL));
     for (int64_t n = 5; n > 0; n = n == 5 ? (INT64_C(1) << 53) + 1 : 0) { /* one statement */
