@@ -202,6 +202,23 @@ like "$status:$err" "1:*no archive*" "a missing folder is an error"
 run "$sdb" archive list .
 like "$status:$err" "1:*has no log*" "and so is one without logs"
 
+# Only the file "begin" records a writer.
+scene unrecorded-original
+rm archive/*/begin
+cp app.sdb staging.sdb && put staging.sdb s --archive archive
+restore
+copy=$(choice staging.sdb)
+original=$(printf '%s\n' "$err" | sed -n 's/^  --history \([0-9a-f]*\)  up to commit 3 .*/\1/p')
+run "$sdb" archive list archive
+like "$status:$out" "0:*?$original  - * 1-3 *complete   -?$copy  $original * 4-4 */staging.sdb" \
+    "commits without a writer are not attributed to a later one"
+
+scene unrecorded-copy
+cp app.sdb staging.sdb && put staging.sdb s --archive archive
+rm "$(grep -l staging.sdb archive/*/begin)"
+run "$sdb" archive list archive
+like "$status:$out" "0:* 1-3 */app.sdb?* 4-4 *complete   -" "nor do they hide an earlier one"
+
 scene secret
 echo "a long passphrase for the test" >key
 if "$sdb" kv put e.sdb k a x --archive sealed --key-file key 2>/dev/null; then

@@ -3,7 +3,8 @@
  * archive_listing.c: see archive_listing.h.
  *
  * Each log joins the branch of the log that it names, if it is the first to start at that log's end
- * without a restore, and the same file wrote both. Otherwise it starts a branch.
+ * without a restore, and the same file wrote both. Otherwise it starts a branch. So it does if only
+ * one of the two records its writer: the archive alone cannot tell an upgrade from a copy.
  */
 #include "index/kv/recovery/archive_listing.h"
 
@@ -28,12 +29,19 @@ static bool lists_log(const struct lister *l, const struct timeline_log *log)
            (!l->listing->database || sdb__timeline_same_database(log, l->timeline.logs));
 }
 
+static bool may_change_writer(const struct timeline_log *log, const struct timeline_log *parent)
+{
+    if (log->archived.succession == WAL_SUCCEEDS_WRITER) return false;
+    return !log->archived.place.path != !parent->archived.place.path ||
+           timeline_changes_place(log, parent);
+}
+
 static bool extends_branch(const struct timeline_log *log, const struct timeline_log *parent)
 {
     const uint64_t end_lsn = parent->needs_key ? parent->archived.end_lsn : parent->end_lsn;
 
     return !parent->next && !log->archived.skipped && log->archived.first_lsn == end_lsn &&
-           sdb__timeline_same_database(log, parent) && !timeline_changes_place(log, parent);
+           sdb__timeline_same_database(log, parent) && !may_change_writer(log, parent);
 }
 
 static void find_branches(struct lister *l)
