@@ -375,12 +375,15 @@ static void add_exact_text(struct sql_text *t, const struct column *column)
     sdb__text_add(t, "::TEXT END");
 }
 
-/* The text of an undecided column. quote() has 15 or 17 digits, but a cell may have had 16. */
+/*
+ * The text of an undecided column. quote() has 15 or 17 digits, but a cell may have had 16. It
+ * writes infinity as a finite number, whereas Inf makes the cast to DECIMAL fail.
+ */
 static void add_imported_text(struct sql_text *t, const struct column *column, bool is_decimal)
 {
     static const char real[] =
         "iif(CAST(format('%!.16g', @) AS REAL) = @ AND length(format('%!.16g', @)) < "
-        "length(quote(@)), format('%!.16g', @), quote(@))";
+        "length(quote(@)), format('%!.16g', @), replace(quote(@), '9.0e+999', 'Inf'))";
     const char *const parts[] = {"CASE typeof(@) WHEN 'real' THEN replace(", real, ", '.0e', 'e')",
                                  is_decimal ? "::DECIMAL::TEXT" : "", " ELSE @::TEXT END"};
 

@@ -23,6 +23,7 @@ cells zoned 2024-01-31T10:00:00+02:00
 cells dotted 1.2.10
 cells unclear '"1,234"'
 cells truth true
+cells infinite 5.5 inf -inf
 cells words n/a
 cells days 31.01.2024
 cells sixteen 48.85837009999999 0.00001
@@ -81,6 +82,10 @@ for setting in sqlite:import standard:copy; do
     done
     load truth
     gives '1' "true is found in both forms" "SELECT count(*) FROM t WHERE v = 'true' AND v = 1"
+    load infinite prices
+    gives 'ANY;5.5 Inf -Inf 9.5 10.25' "infinity does not become a decimal" "$type" "$values"
+    load infinite mixed
+    gives 'TEXT;5.5 Inf -Inf 10115 SW1A 1AA' "or a finite number in text" "$type" "$values"
     load truth words truth
     gives 'ANY;2' "a word decides nothing" "$type" "SELECT count(*) FROM t WHERE v = 'true'"
     load days words days
