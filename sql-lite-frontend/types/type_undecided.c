@@ -30,16 +30,20 @@ static bool spells_imported_value(const struct parse *p, const struct expr *x)
     return strict_is_number(strict_of(sdb__param_spelled_type(p, x)));
 }
 
-static void search_imported_values(struct parse *p, struct expr *in)
+static struct expr *call_as_imported(struct parse *p, struct expr *x)
 {
     static const struct function f = {.name = "as_imported", 1, 1, PURE, read_as_imported};
+
+    return sdb__expr_internal_call(p, &f, x, strict_of(STRICT_ANY));
+}
+
+static void search_imported_values(struct parse *p, struct expr *in)
+{
     struct item *item = in->list.first;
 
     for (size_t left = in->list.count; left-- && p->status == SDB_OK; item = item->next)
         if (spells_imported_value(p, item->expr))
-            in->list = items_with(p, in->list,
-                                  sdb__expr_internal_call(p, &f, sdb__expr_clone(p, item->expr),
-                                                          strict_of(STRICT_ANY)));
+            in->list = items_with(p, in->list, call_as_imported(p, sdb__expr_clone(p, item->expr)));
 }
 
 static void compare_undecided_as_text(struct parse *p, struct expr **at)
@@ -55,6 +59,11 @@ static void compare_undecided(struct parse *p, struct expr *x, struct expr **col
 
     if (is_constant ? !spells_imported_value(p, other) : sdb__expr_type(other).type != STRICT_TEXT)
         return;
+    if (is_constant && (x->op == OP_NE || x->op == OP_IS || x->op == OP_IS_NOT)) {
+        x->left = call_as_imported(p, x->left);
+        x->right = call_as_imported(p, x->right);
+        return;
+    }
     if (x->op != OP_EQ || !is_constant) {
         compare_undecided_as_text(p, column);
         return;
@@ -98,7 +107,14 @@ static void compare_undecided_case(struct parse *p, struct expr *x)
         if (sdb__param_spelled_type(p, i->expr) == STRICT_NONE) return;
         has_imported_value |= spells_imported_value(p, i->expr);
     }
-    if (has_imported_value) compare_undecided_as_text(p, &x->left);
+    if (!has_imported_value) return;
+    if (x->op == OP_AND) { /* BETWEEN */
+        compare_undecided_as_text(p, &x->left);
+        return;
+    }
+    x->left = call_as_imported(p, x->left);
+    for (struct item *i = x->list.first; i; i = i->next->next)
+        i->expr = call_as_imported(p, i->expr);
 }
 
 /* code IN (SELECT v ...), where `code` is text. */

@@ -23,6 +23,7 @@ cells zoned 2024-01-31T10:00:00+02:00
 cells dotted 1.2.10
 cells unclear '"1,234"'
 cells truth true
+cells truths true false true
 cells infinite 5.5 inf -inf
 cells words n/a
 cells days 31.01.2024
@@ -82,6 +83,10 @@ for setting in sqlite:import standard:copy; do
     done
     load truth
     gives '1' "true is found in both forms" "SELECT count(*) FROM t WHERE v = 'true' AND v = 1"
+    load truths
+    gives '1|2|2|21' "and in each test of equality" "PRAGMA dialect = $dialect" \
+        "SELECT sum(v <> 'true'), sum('true' IS v), sum(v IS NOT 'true'),
+                sum(CASE v WHEN 'true' THEN 10 WHEN 'false' THEN 1 END) FROM t"
     load infinite prices
     gives 'ANY;5.5 Inf -Inf 9.5 10.25' "infinity does not become a decimal" "$type" "$values"
     load infinite mixed
