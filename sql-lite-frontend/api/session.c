@@ -116,7 +116,8 @@ sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark)
 {
     struct orphan_sweep sweep = {sql->schema, database, sql->databases[database].db, mark};
 
-    TRY(sdb__early_chunks_sweep(sweep.db, mark));
+    /* Queries must work on a full disk. A later sweep or large value settles what is left. */
+    ASIDE(sdb__early_chunks_sweep(sweep.db, mark));
     if (is_swept(sql, database) || MUTANT(keyspace_of_nobody_stays)) return SDB_OK;
     TRY(sdb__schema_parse(sql->schema, NULL)); /* of a damaged one nothing is dropped */
     return sdb__sql_each_keyspace(sweep.db, drop_if_orphan, &sweep);

@@ -71,6 +71,20 @@ END
     for copy in dumped.sdb full.sdb shell.sdb; do
         is "$("$sdb" "$copy" "SELECT count(*) FROM t")" "$(cat rows)" "$copy has all of them"
     done
+
+    cat >crash.sh <<'END'
+mount -t tmpfs -o size=8m tmpfs full
+"$1" full/t.sdb "CREATE TABLE t(a)"
+(printf '%s\n' "INSERT INTO t VALUES (1); BEGIN; INSERT INTO t VALUES (zeroblob(9000));" \
+    '.shell kill -9 $PPID' | "$1" full/t.sdb) 2>/dev/null
+cat /dev/zero >full/rest 2>/dev/null
+"$1" full/t.sdb "SELECT count(*) FROM t"
+rm full/rest
+"$1" full/t.sdb "INSERT INTO t VALUES (zeroblob(9000)); SELECT sum(length(a)) FROM t"
+END
+    run unshare -rm sh crash.sh "$sdb"
+    is "$status:$(echo "$out" | xargs):$err" "0:1 9001:" \
+        "a full disk is read after a crash in the first large value"
 else
     skip "cannot mount a small file system"
 fi
