@@ -48,6 +48,6 @@ like "$status:$err" "1:*cannot convert 'n/a'*" "a failed query does not read its
 run "$sdb" :memory: "SELECT name || ' ' || releases FROM pragma_legacy_behaviors ORDER BY name"
 # shellcheck disable=SC2016
 is "$out" "$(sed -n 's/^| `\([a-z0-9_]*\)` | \(0[0-9., ]*\) |.*/\1 \2/p' "$top/docs/upgrading.md" |
-    sed 's/, /,/' | LC_ALL=C sort)" "the manual lists each behavior with its releases"
+    sed 's/, /,/g' | LC_ALL=C sort)" "the manual lists each behavior with its releases"
 
 done_testing
