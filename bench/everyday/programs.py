@@ -5,31 +5,41 @@ Each is compiled once from the test folder of SQLite's sources, and runs with de
 The engines take turns, each run with a new file. The ratio is SQLite's time divided by sdb's.
 """
 import argparse
-import os
 import random
 import re
-import statistics
+import resource
 import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
+
+import comparison
+from comparison import Engine, Result
 
 TEST_SETS = ["main", "orm", "cte", "fp", "json", "parsenumber", "rtree", "star", "app"]
 KVTEST_INIT = "kvtest init db --count 5000 --size 10000 --variance 5000"
-WORDCOUNT_FILL = "wordcount --insert db ../words"
+WORDCOUNT_FILL = "wordcount --insert db words"
 # What is timed, and the command that prepares its file.
 COMMANDS = {
     **{f"speedtest1 --testset {name} --size 25 db": "" for name in TEST_SETS},
     KVTEST_INIT: "",
     **{f"kvtest run db --count 20000 --max-id 5000 {how}": KVTEST_INIT
        for how in ["--random", "--random --blob-api", "--random --update"]},
-    **{f"wordcount --{how} db ../words": ""
+    **{f"wordcount --{how} db words": ""
        for how in ["insert", "replace", "upsert", "select", "update"]},
-    **{f"wordcount --{how} db ../words": WORDCOUNT_FILL for how in ["query", "delete"]},
+    **{f"wordcount --{how} db words": WORDCOUNT_FILL for how in ["query", "delete"]},
+}
+COMPILE_FLAGS = {
+    "speedtest1": ["-DSQLITE_ENABLE_RTREE"],
+    "kvtest": [],
+    # wordcount starts by deleting its database, which --query and --delete need. chdir() has the
+    # type of unlink(), and does nothing when it is given a file.
+    "wordcount": ["-Dunlink=chdir"],
 }
 
 
-def write_words(path: str) -> None:
+def write_words(path: Path) -> None:
     """500,000 words from a vocabulary of 30,000, with Zipf's frequencies."""
     dice = random.Random(1)
     vocabulary = ["".join(dice.choices("abcdefghijklmnopqrstuvwxyz", k=dice.randint(2, 11)))
@@ -39,54 +49,63 @@ def write_words(path: str) -> None:
         file.writelines(" ".join(words[i:i + 10]) + "\n" for i in range(0, len(words), 10))
 
 
-def run(command: str, library: str, folder: str) -> tuple[float, float]:
-    """Returns seconds and peak MiB."""
-    with tempfile.TemporaryDirectory(dir=folder) as files:
-        os.symlink(library, os.path.join(files, "libsqlite3.so.0"))
-        env = {**os.environ, "LD_LIBRARY_PATH": files + os.pathsep + os.path.dirname(library)}
-        for line in filter(None, [COMMANDS[command], command]):
-            start = time.perf_counter()
+def children_cpu_seconds() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def run(command: str, engine: Engine, programs: Path, by_cpu: bool) -> Result:
+    clock = children_cpu_seconds if by_cpu else time.perf_counter
+    with comparison.scratch_folder(engine) as (folder, env):
+        def execute(line: str) -> Result:
+            program, *arguments = line.split()
+            # kvtest sets mmap_size itself, and the same cache_size on every engine.
+            if engine.pragmas and line.startswith("kvtest run"):
+                arguments += ["--mmap", str(comparison.MMAP_BYTES)]
+            start = clock()
             # A child's peak memory would start at this process's; time(1) is a small parent.
-            done = subprocess.run(["time", "-f", "%M", *f"../{line}".split()], cwd=files, env=env,
-                                  stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
-                                  check=False)
-            seconds = time.perf_counter() - start
+            done = subprocess.run(["time", "-f", "%M", str(programs / program), *arguments],
+                                  cwd=folder, env=env, capture_output=True, text=True, check=False)
+            seconds = clock() - start
             if done.returncode:
-                sys.exit(f"{line} failed with {library}: {done.stderr}")
-        return seconds, int(done.stderr.split()[-1]) / 1024
+                sys.exit(f"{line} failed on {engine.name}: {done.stderr}")
+            sums = re.findall(r"sum of cnt: (\d+)", done.stdout)
+            if "--query" in line and sums in ([], ["0"]):
+                sys.exit(f"{line} found no word on {engine.name}: {done.stdout}")
+            return Result(seconds, int(done.stderr.split()[-1]) / 1024, "".join(sums))
+
+        (folder / "words").symlink_to(programs / "words")
+        if COMMANDS[command]:
+            execute(COMMANDS[command])
+        return execute(command)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("sdb", help="the path of libsdb-sqlite3.so")
-    parser.add_argument("sqlite", help="the path of SQLite's lib/libsqlite3.so.0, beside include/")
-    parser.add_argument("sources", help="the test folder of SQLite's sources")
-    parser.add_argument("--only", default="", help="a regular expression that selects rows")
-    parser.add_argument("--runs", type=int, default=3)
+    comparison.add_library_options(parser)
+    comparison.add_timing_options(parser)
+    parser.add_argument("sources", type=Path, help="the test folder of SQLite's sources")
     options = parser.parse_args()
-    libraries = [os.path.abspath(options.sdb), os.path.abspath(options.sqlite)]
-    headers = os.path.join(os.path.dirname(libraries[1]), "..", "include")
+    engines = comparison.choose_engines(options, options.tuned)
+    commands = list(filter(re.compile(options.only).search, COMMANDS))
+    if not commands:
+        sys.exit(f"nothing matches {options.only}")
     with tempfile.TemporaryDirectory(prefix="sdb-programs.") as folder:
-        write_words(os.path.join(folder, "words"))
-        for program in "speedtest1", "kvtest", "wordcount":
-            subprocess.run(["cc", "-O2", "-w", "-DSQLITE_ENABLE_RTREE", "-I", headers, "-o",
-                            os.path.join(folder, program),
-                            os.path.join(options.sources, program + ".c"), libraries[1]],
-                           check=True)
-        with open(os.path.join(options.sources, "speedtest1.c"), encoding="utf-8") as file:
-            speedtest = file.read()
-        print("| work | sdb, ms | SQLite, ms | ratio | sdb, MiB | SQLite, MiB |\n"
-              "|---|--:|--:|--:|--:|--:|")
-        for command in filter(re.compile(options.only).search, COMMANDS):
+        programs = Path(folder)
+        write_words(programs / "words")
+        for program in {command.split()[0] for command in commands}:
+            comparison.compile_program(programs / program, engines[1], [
+                "-w", *COMPILE_FLAGS[program], options.sources / f"{program}.c"])
+        speedtest = (options.sources / "speedtest1.c").read_text(encoding="utf-8")
+        print(f"SQLite's programs, {comparison.describe_runs(options)}\n")
+        table = comparison.Table(engines)
+        for command in commands:
             if "--testset" in command and f"testset_{command.split()[2]}(" not in speedtest:
-                print(f"| {command} | not in these sources | | | | |")
+                table.print_row(command, ["not in these sources"])
                 continue
-            turns = [[run(command, library, folder) for library in libraries]
-                     for _ in range(options.runs)]
-            ours, theirs = (statistics.median(turn[i][0] for turn in turns) for i in (0, 1))
-            memory = "".join(f" {max(turn[i][1] for turn in turns):.0f} |" for i in (0, 1))
-            print(f"| {command} | {ours * 1e3:.0f} | {theirs * 1e3:.0f} | {theirs / ours:.2f} |"
-                  f"{memory}", flush=True)
+            table.add(command, [[run(command, engine, programs, options.cpu) for engine in engines]
+                                for _ in range(options.runs)])
+        table.print_means()
 
 
 if __name__ == "__main__":

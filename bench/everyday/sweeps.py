@@ -2,8 +2,7 @@
 """Generated lists of SQL to time: each built-in function of SQLite, and each kind of statement."""
 import itertools
 import sqlite3
-import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 ROWS = 20_000
 REPEATS = 2000
@@ -108,25 +107,25 @@ def list_functions(db: sqlite3.Connection) -> list[str]:
     return [sql for sql in queries if sql]
 
 
-def time_function(db: sqlite3.Connection, sql: str) -> float:
+def time_function(db: sqlite3.Connection, sql: str, clock: Callable[[], float]) -> float:
     """The least time of 3 runs."""
     def run() -> float:
-        start = time.perf_counter()
+        start = clock()
         db.execute(sql).fetchall()
-        return time.perf_counter() - start
+        return clock() - start
     return min(run() for _ in range(3))
 
 
-def time_statement(db: sqlite3.Connection, sql: str) -> float:
+def time_statement(db: sqlite3.Connection, sql: str, clock: Callable[[], float]) -> float:
     """The time of many repetitions in a transaction that is rolled back."""
     parts = sql.split("; ")
     repeats = REPEATS // 10 if len(parts) > 1 and "SAVEPOINT" not in sql else REPEATS
     runs = [(part.replace("{n}", str(n)), (n,) if "?1" in part else ())
             for n in range(1, repeats + 1) for part in parts]
     db.execute("BEGIN")
-    start = time.perf_counter()
+    start = clock()
     for text, parameters in runs:
         db.execute(text, parameters).fetchall()
-    seconds = time.perf_counter() - start
+    seconds = clock() - start
     db.execute("ROLLBACK")
     return seconds
