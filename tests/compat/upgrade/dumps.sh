@@ -25,7 +25,10 @@ is "$status:$out" 0:7 "$version loads a dump that needs nothing new"
 
 "$sdb" times.sdb "$times" && "$sdb" export times.sdb times.dump >/dev/null || exit 1
 run "$old" import times-old.sdb times.dump
-like "$status:$err" "1:*dump*" "it refuses one with TIMESTAMP keys"
+case $version in
+0.[1234].*) like "$status:$err" "1:*dump*" "it refuses one with TIMESTAMP keys" ;;
+*) is "$status:$("$old" times-old.sdb "$lookup")" 0:7 "it loads one with TIMESTAMP keys" ;;
+esac
 
 "$sdb" standard.sdb "$halves" && "$sdb" standard.sdb .dump >standard.sql || exit 1
 "$old" standard-old.sdb <standard.sql 2>/dev/null

@@ -48,6 +48,9 @@ case $version in
     if [ "$version" = 0.3.0 ]; then
         sed -i '/From 0.4.0 on/,$d' models.sql
         sed -i '/^UPDATE readings/,$d' change.sql
+    elif [ "$version" = 0.4.0 ]; then
+        sed -i '/From 0.5.0 on/,$d' models.sql
+        sed -i '/^INSERT INTO waves/,$d' change.sql
     fi
     run "$old" models.sdb ".read models.sql"
     is "$status:$err" 0: "$version writes the data models"
