@@ -353,6 +353,7 @@ include tests/mutants/local.am
 include tests/fuzz/local.am
 include tests/engine/sim/local.am
 include build-aux/unity.am
+include build-aux/profile/local.am
 include build-aux/amalgamation/local.am
 include build-aux/cmake/local.am
 
@@ -405,7 +406,8 @@ check-stack: all
 
 # make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.
 STEPS = tests suites mutants fuzz asan tsan $(if $(AREA),$(area_checks:check-%=%),sim writes \
-  standard answers stack instructions clang site distcheck upgrade $(PACKAGE_STEPS))
+  standard answers stack instructions clang site distcheck upgrade release release-packages \
+  $(PACKAGE_STEPS))
 PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
   install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos \
   amalgamation drivers wasm

@@ -359,6 +359,8 @@ AS_IF([test "$enable_simulator" = yes], [
   MODE_CFLAGS="$MODE_CFLAGS -fno-omit-frame-pointer -fno-optimize-sibling-calls"
 ])
 
+SDB_PROFILE_GUIDED
+
 # A shared library that lacks a symbol must not link. Sanitizers leave theirs to the program.
 DEFS_LDFLAGS=
 AS_IF([test "x$MODE_CFLAGS" = x && test $sdb_system = linux], [DEFS_LDFLAGS=-Wl,-z,defs])
@@ -424,6 +426,7 @@ sdb $VERSION
   web console       ${JAVASCRIPT_DIR:+yes, with the libraries in }${JAVASCRIPT_DIR:-no}
   tests             $have_tests
   unity build       $enable_unity_build
+  profile-guided    $sdb_profile_guided
   warnings fatal    $enable_werror
   sanitizers        $enable_sanitizers
   coverage          $enable_coverage

@@ -111,13 +111,14 @@ run_step()
         ;;
     asan-build | tsan-build) count_one run_make "check-${1%-*}" SANITIZER_GOAL=sample-programs ;;
     sim-build) count_one run_make sim SIM_TARGET= ;;
+    release) count_logs "$build/release.dir" list-check-tests run_make check-release ;;
     mutants) count_tap run_make mutants ;;
     fuzz)
         count_tap run_make fuzz-smoke FUZZ_SECONDS="${FUZZ_SECONDS:-10}" FUZZ_SEED="${FUZZ_SEED:-1}"
         ;;
     sim) count_tap run_make check-sim ;;
     sim-seeds) count_tap run_make sim-seeds ;;
-    node | install-node | install-prebuilt) count_tap run_make "check-$1" ;;
+    node | install-node | install-prebuilt | release-packages) count_tap run_make "check-$1" ;;
     python | install-python) count_tap run_make "check-$1" ;;
     python-full) count_tap run_make check-python SDB_TEST_FULL=1 ;;
     sql-only-full) count_tap run_make check-sql-only SDB_TEST_FULL=1 ;;

@@ -46,7 +46,7 @@ done
 headers='-idirafter /usr/include -idirafter /usr/include/x86_64-linux-gnu'
 # libbsd comes after glibc, because it has its own getentropy, which needs libmd.
 libedit='-ledit -ltinfo -lpthread -lc -lbsd'
-"$top/configure" --disable-shared --disable-tests "$@" \
+"$top/configure" --disable-shared --disable-tests --enable-profile-guided "$@" \
     CC="gcc --sysroot=$sysroot -B$sysroot/usr/lib64" \
     CPPFLAGS="-isystem $target/include $headers" LDFLAGS="-L$target/lib -L$sysroot/usr/lib64" \
     LIBEDIT_LIBS="$libedit" LUA_LIBS='-llua5.1 -Wl,--export-dynamic-symbol=lua*' \

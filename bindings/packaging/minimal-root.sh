@@ -14,6 +14,7 @@ fi
 
 packages=$build glibc=
 if [ "${1:-}" = manylinux ]; then packages=$build/manylinux.dir glibc=2.28; fi
+[ -z "$glibc" ] || ok "the build is profile-guided" test -f "$packages/profile.dir/trained"
 
 # new_root NAME COMMAND...: the command fills $root.
 new_root()
