@@ -13,8 +13,8 @@ use List::Util qw(any uniq);
 my %CONDITIONS = (
     HOST_DARWIN => 'defined __APPLE__', PLATFORM_POSIX => 'defined __APPLE__',
     HOST_LINUX => '!defined __APPLE__',
-    map { $_ => 0 } qw(HOST_WASM LOADS_SERVER PRECOMPILED_HEADER RECORD_LOCKS UNITY_BUILD
-        WITH_FUZZERS WITH_SERVER WITH_SIMULATOR WITH_TESTS am__fastdepCC));
+    map { $_ => 0 } qw(HOST_WASM LOADS_SERVER PRECOMPILED_HEADER PROFILE_GUIDED RECORD_LOCKS
+        UNITY_BUILD WITH_FUZZERS WITH_SERVER WITH_SIMULATOR WITH_TESTS am__fastdepCC));
 
 sub read_file {
     my ($path) = @_;
