@@ -160,7 +160,15 @@ static sdb_status f_randomblob(ARGS)
     TRY(run_judge_size(call->run, (uint64_t)size));
     data = sdb__arena_alloc(call->arena, (size_t)size);
     if (!data) return SDB_NOMEM;
-    for (int64_t i = 0; i < size; i++) data[i] = (uint8_t)random_next(call->run->random);
+    uint64_t state = random_next(call->run->random), word;
+    size_t at = 0;
+
+    for (; at + sizeof word <= (size_t)size; at += sizeof word) {
+        word = random_next(&state);
+        memcpy(data + at, &word, sizeof word);
+    }
+    word = random_next(&state);
+    memcpy(data + at, &word, (size_t)size - at);
     *out = value_blob(data, (size_t)size);
     return SDB_OK;
 }
