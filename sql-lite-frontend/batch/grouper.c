@@ -28,10 +28,8 @@ sdb_status sdb__grouper_status(struct grouper *g, sdb_status status)
 }
 
 static sdb_status init_grouper(struct grouper *g, struct run *run, const struct group_plan *plan,
-                               uint64_t budget)
+                               uint64_t left, uint64_t budget)
 {
-    const uint64_t left = run->memory < run->memory_most ? run->memory_most - run->memory : 0;
-
     g->plan = plan;
     g->run = run;
     g->run_copy = *run;
@@ -55,14 +53,14 @@ static sdb_status init_grouper(struct grouper *g, struct run *run, const struct 
         if (!g->sources[i]) return SDB_NOMEM;
         g->sources[i]->is_serial = g->is_serial;
         g->sources[i]->keeps_table = g->keeps_table;
-        TRY(init_grouper(g->sources[i], run, plan->channels[i].source, budget));
+        TRY(init_grouper(g->sources[i], run, plan->channels[i].source, left, budget));
     }
     return SDB_OK;
 }
 
-sdb_status sdb__grouper_new(struct run *run, const struct group_plan *plan, struct grouper **out)
+sdb_status sdb__grouper_new(struct run *run, const struct group_plan *plan, uint64_t left,
+                            struct grouper **out)
 {
-    const uint64_t left = run->memory < run->memory_most ? run->memory_most - run->memory : 0;
     struct grouper *g = sdb__mem_zalloc(run->allocator, 1, sizeof *g);
     unsigned channels = plan->channel_count;
     sdb_status status;
@@ -72,7 +70,7 @@ sdb_status sdb__grouper_new(struct run *run, const struct group_plan *plan, stru
     for (unsigned i = 0; i < plan->channel_count; i++) channels += plan->channels[i].source != NULL;
     g->is_serial = plan->is_serial;
     g->keeps_table = plan->keeps_table && !sdb__run_has_file(run);
-    status = init_grouper(g, run, plan, left / 4 * 3 / channels);
+    status = init_grouper(g, run, plan, left, left / 4 * 3 / channels);
     if (status == SDB_OK)
         *out = g;
     else

@@ -75,9 +75,14 @@ struct group_batch {
 
 struct grouper;
 
-/* It takes up to three quarters of the statement's remaining memory. */
+static inline uint64_t run_memory_left(const struct run *run)
+{
+    return run->memory < run->memory_most ? run->memory_most - run->memory : 0;
+}
+
+/* It takes up to three quarters of `left`, the statement's remaining memory. */
 SDB_MUST_USE sdb_status sdb__grouper_new(struct run *run, const struct group_plan *plan,
-                                         struct grouper **out);
+                                         uint64_t left, struct grouper **out);
 /* Its readers must have been closed. NULL is allowed. */
 void sdb__grouper_free(struct grouper *g);
 /* One thread at a time may use each seat. */

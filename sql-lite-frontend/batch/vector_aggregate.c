@@ -213,7 +213,8 @@ static sdb_status add_batch(struct worker *w)
 sdb_status sdb__vector_aggregate(struct execution *e, struct vector_stream *out)
 {
     sdb__vector_count_memory(e);
-    TRY(sdb__grouper_new(e->run, &e->query->aggregation->plan, &e->grouper));
+    TRY(sdb__grouper_new(e->run, &e->query->aggregation->plan, run_memory_left(e->run),
+                         &e->grouper));
     /* The relations are loaded, and the grouper has the rest of the budget. */
     e->is_streaming = true;
     e->main.sink = e->query->aggregation->plan.set_count ? add_to_sets : add_batch;

@@ -5,6 +5,7 @@
 #include "index/kv/core/cache_size.h"
 #include "index/kv/extras/spill_file.h"
 #include "sql-lite-frontend/batch/execution.h"
+#include "sql-lite-frontend/batch/grouper.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -183,12 +184,12 @@ uint64_t sdb__sorter_spill_bytes(const struct vector_sorter *sorter, uint64_t us
     return sdb__cache_spill_bytes(d->db, d->cache_bytes, usual);
 }
 
-static sdb_status collect_rows(struct vector_sorter *sorter, const struct vector_stream *input)
+static sdb_status collect_rows(struct vector_sorter *sorter, const struct vector_stream *input,
+                               uint64_t left)
 {
     const struct sdb_sql *sql = sorter->run->sql;
     const struct sort_plan *plan = sorter->plan;
     struct stream_sink sink = {sorter, plan->width, take_batch, begin_seats, NULL, NULL};
-    const uint64_t left = memory_left(sorter);
     uint64_t *morsels = NULL;
 
     if (input->info.morsel_count >> (63 - SEQUENCE_ROW_BITS))
@@ -244,16 +245,27 @@ static sdb_status sort_collected(struct vector_sorter *sorter)
 }
 
 sdb_status sdb__vector_sorter_load(struct vector_sorter *sorter, const struct sort_plan *plan,
-                                   struct op *child, uint64_t most)
+                                   struct op *child, uint64_t most, struct few_rows *few,
+                                   struct arena *arena)
 {
+    struct run *run = child->eval.run;
     struct vector_stream input;
-    sdb_status status;
+    sdb_status status = sdb__open_stream(child, &input);
+    const uint64_t left = run_memory_left(run);
 
-    *sorter = (struct vector_sorter){.plan = plan, .run = child->eval.run, .most = most};
-    sdb__memory_pool_init(&sorter->pool, sorter->run->allocator, 0);
-    sorter->pool.spares = &sorter->run->sql->spares;
-    status = sdb__open_stream(child, &input);
-    if (status == SDB_OK) status = collect_rows(sorter, &input);
+    if (status == SDB_OK && few) {
+        status = sdb__few_rows_read(few, &input, plan->width, arena);
+        if (status == SDB_OK) {
+            close_stream(child);
+            if (run->measures && op_is_stream(child)) child->measures.rows += few->count;
+            return SDB_END;
+        }
+        if (status == SDB_END) status = SDB_OK;
+    }
+    *sorter = (struct vector_sorter){.plan = plan, .run = run, .most = most};
+    sdb__memory_pool_init(&sorter->pool, run->allocator, 0);
+    sorter->pool.spares = &run->sql->spares;
+    if (status == SDB_OK) status = collect_rows(sorter, &input, left);
     sorter->input = NULL;
     close_stream(child);
     if (status != SDB_OK) return status;

@@ -16,6 +16,7 @@
 
 #include "engine/batch/memory_pool.h"
 #include "engine/batch/table_sort.h"
+#include "sql-lite-frontend/batch/few_rows.h"
 #include "sql-lite-frontend/batch/vector_stream.h"
 
 /* A sequence number is a morsel's number, and then a count of rows in this many bits. */
@@ -92,10 +93,12 @@ struct vector_sorter {
 /*
  * Opens `child`, reads all of it, and closes it. Unless slice_count is then set, `slice` has all
  * rows. The sorter must not move, and needs sdb__vector_sorter_done even after a failure.
+ * SDB_END: `few`, which may be NULL, has all rows instead, unsorted and in `arena`.
  */
 SDB_MUST_USE sdb_status sdb__vector_sorter_load(struct vector_sorter *sorter,
                                                 const struct sort_plan *plan, struct op *child,
-                                                uint64_t most);
+                                                uint64_t most, struct few_rows *few,
+                                                struct arena *arena);
 /* A zeroed sorter is allowed. */
 void sdb__vector_sorter_done(struct vector_sorter *sorter);
 /* Adds the memory in use to the statement's. No other thread may be using the sorter. */

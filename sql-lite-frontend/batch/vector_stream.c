@@ -5,6 +5,7 @@
 #include "engine/base/heap_local.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/batch/few_rows.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -88,6 +89,7 @@ void sdb__stream_op_close(struct op *op)
 
     s->stream.source = NULL;
     s->cursor = NULL;
+    s->few_returned = 0;
     if (!cursor) return;
     if (cursor->batch.reader) cursor->batch.source->close_reader(cursor->batch.reader);
     sdb__mem_free(op->eval.run->allocator, cursor->batch.buffers);
@@ -143,11 +145,24 @@ static sdb_status fill_cursor(struct stream_op *s)
     return SDB_OK;
 }
 
+static sdb_status take_few_rows(struct stream_op *s, unsigned want)
+{
+    const struct few_rows *few = s->stream.scan;
+    struct op *op = &s->op;
+
+    assert(!few->rest && !s->cursor);
+    for (; op->count < want && s->few_returned < few->count; op->count++, s->few_returned++)
+        for (unsigned i = 0; i < op->width; i++)
+            op->bindings[i].values[op->count] = few->rows[s->few_returned][i];
+    return op->count ? SDB_OK : SDB_END;
+}
+
 static sdb_status take_rows(struct stream_op *s, unsigned want)
 {
     struct op *op = &s->op;
     struct selection *left, part;
 
+    if (s->stream.source == &sdb__few_rows_source) return take_few_rows(s, want);
     TRY(fill_cursor(s));
     left = &s->cursor->batch.selection;
     part = (struct selection){left->rows, left->count < want ? left->count : want};

@@ -37,6 +37,7 @@ struct stream_op {
     struct op op;
     struct vector_stream stream;
     struct stream_cursor *cursor; /* NULL: no rows have been asked for */
+    unsigned few_returned;        /* rows of a stream of few_rows.h, which needs no cursor */
     struct typed_query *root;     /* the query whose rows it has; may be NULL */
 };
 

@@ -8,7 +8,7 @@
 #ifndef SDB_SQL_EXPR_OPTIMIZATIONS_H
 #define SDB_SQL_EXPR_OPTIMIZATIONS_H
 
-enum { OPTIMIZATION_LIST_SIZE = 64 }; /* of all their names, with commas */
+enum { OPTIMIZATION_LIST_SIZE = 80 }; /* of all their names, with commas */
 
 enum optimization {
     OPTIMIZE_INDEXES = 1 << 0,      /* searches by keys and indexes, unless the query names one */
@@ -17,7 +17,8 @@ enum optimization {
     OPTIMIZE_FLATTENING = 1 << 3,   /* of views, CTEs and subqueries in FROM */
     OPTIMIZE_PUSHDOWN = 1 << 4,     /* of conditions and limits, into subqueries and engines */
     OPTIMIZE_SHARED_PLANS = 1 << 5, /* the plan cache */
-    OPTIMIZE_ALL = (1 << 6) - 1
+    OPTIMIZE_FEW_ROWS = 1 << 6,     /* sorts and groupings of small inputs, without vectors */
+    OPTIMIZE_ALL = (1 << 7) - 1
 };
 
 #endif

@@ -7,11 +7,13 @@
  * channel. INTERSECT and EXCEPT count the rows of each side, in a channel of its own.
  */
 #include "engine/base/status.h"
+#include "sql-lite-frontend/batch/few_rows.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/ops/sort_input.h"
 #include "sql-lite-frontend/ops/vector_operators.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 struct set_op {
     struct stream_op base;
@@ -21,6 +23,7 @@ struct set_op {
     struct group_channel channels[2];
     struct group_input counts[2];
     struct grouper *grouper;
+    struct few_rows *few; /* of each side, then of the result; NULL: a grouper takes all rows */
 };
 
 static void set_close(struct op *op)
@@ -30,28 +33,67 @@ static void set_close(struct op *op)
     sdb__stream_op_close(op);
     sdb__grouper_free(s->grouper);
     s->grouper = NULL;
+    sdb__arena_reset(&op->eval.texts);
 }
 
-static sdb_status add_side(struct set_op *s, unsigned side, uint64_t *morsels)
-{
-    struct op *input = s->sides[side];
-    struct vector_stream stream;
-    sdb_status status = sdb__open_stream(input, &stream);
+/* How far an operator has read its sides. */
+struct set_progress {
+    unsigned few_sides; /* the first so many are in `few`, and have not gone to a grouper */
+    uint64_t morsels;
+    uint64_t memory_left; /* before the first row was read */
+};
 
-    if (status == SDB_OK && !s->grouper)
-        status = sdb__grouper_new(s->base.op.eval.run, &s->plan, &s->grouper);
-    if (status == SDB_OK) {
-        status = sdb__grouper_drain(s->grouper, &stream, side % s->plan.channel_count, *morsels);
-        *morsels += stream.info.morsel_count;
+/* Creates the grouper, and gives it the side that had few rows, if there was one. */
+static sdb_status start_grouper(struct set_op *s, const struct set_progress *progress)
+{
+    TRY(sdb__grouper_new(s->base.op.eval.run, &s->plan, progress->memory_left, &s->grouper));
+    if (!progress->few_sides) return SDB_OK;
+    const struct vector_stream first = sdb__few_rows_stream(&s->few[0]);
+
+    return sdb__grouper_drain(s->grouper, &first, 0, 0);
+}
+
+static sdb_status read_side(struct set_op *s, unsigned side, struct set_progress *progress)
+{
+    const unsigned channel = side % s->plan.channel_count;
+    struct eval *eval = &s->base.op.eval;
+    struct vector_stream stream;
+
+    TRY(sdb__open_stream(s->sides[side], &stream));
+    const uint64_t first_morsel = progress->morsels;
+
+    progress->morsels += stream.info.morsel_count;
+    if (!side) progress->memory_left = run_memory_left(eval->run);
+    if (s->few && !s->grouper) {
+        const sdb_status status = sdb__few_rows_read(&s->few[side], &stream,
+                                                     s->plan.channels[channel].width, &eval->texts);
+
+        progress->few_sides += status == SDB_OK;
+        if (status != SDB_END) return status;
     }
-    close_stream(input);
+    if (!s->grouper) TRY(start_grouper(s, progress));
+    return sdb__grouper_drain(s->grouper, &stream, channel, first_morsel);
+}
+
+static sdb_status add_side(struct set_op *s, unsigned side, struct set_progress *progress)
+{
+    const sdb_status status = read_side(s, side, progress);
+
+    close_stream(s->sides[side]);
     return status;
+}
+
+static sdb_status finish_sides(struct set_op *s, const struct set_progress *progress)
+{
+    if (s->grouper) return sdb__grouper_finish(s->grouper, &s->base.stream);
+    return sdb__few_rows_group(&s->plan, s->few, progress->few_sides, &s->base.op.eval,
+                               &s->few[progress->few_sides], &s->base.stream);
 }
 
 static sdb_status set_open(struct op *op)
 {
     struct set_op *s = (struct set_op *)op;
-    uint64_t morsels = 0;
+    struct set_progress progress = {0};
     sdb_status status;
 
     set_close(op);
@@ -59,9 +101,9 @@ static sdb_status set_open(struct op *op)
         s->plan.position_column = NO_COLUMN;
         s->channels->width = --s->plan.layout.value_count;
     }
-    status = add_side(s, 0, &morsels);
-    if (status == SDB_OK && s->sides[1]) status = add_side(s, 1, &morsels);
-    if (status == SDB_OK) status = sdb__grouper_finish(s->grouper, &s->base.stream);
+    status = add_side(s, 0, &progress);
+    if (status == SDB_OK && s->sides[1]) status = add_side(s, 1, &progress);
+    if (status == SDB_OK) status = finish_sides(s, &progress);
     return sdb__stream_op_end(op, status);
 }
 
@@ -97,6 +139,14 @@ static struct set_op *new_set_op(struct planner *planner, struct op *left,
     return s;
 }
 
+/* Call this when the plan and the sides are complete. */
+static void allow_few_rows(struct planner *planner, struct set_op *s)
+{
+    if (session_optimizes(planner->run->sql, OPTIMIZE_FEW_ROWS) &&
+        sdb__few_rows_can_group(&s->plan))
+        s->few = sdb__plan_alloc(planner, s->sides[1] ? 3 : 2, sizeof *s->few);
+}
+
 struct op *sdb__vector_distinct(struct typed_query *root, struct op *input,
                                 const uint8_t *collations, unsigned key_count)
 {
@@ -121,6 +171,7 @@ struct op *sdb__op_hash_group(struct planner *planner, struct op *input,
     s->plan = *plan;
     s->plan.keeps_table = planner->retry.is_second_plan;
     s->base.op.rows = input->rows / 10 + 1;
+    allow_few_rows(planner, s);
     return sdb__vector_order_by_keys(planner, &s->base.op, plan->layout.collations,
                                      plan->layout.key_count);
 }
@@ -162,6 +213,7 @@ static struct op *plan_set(struct planner *planner, struct op *const sides[2], e
         s->plan.channel_count = s->plan.input_count = 2;
         s->plan.keeps = how == COMPOUND_EXCEPT ? is_only_left : is_on_both_sides;
     }
+    allow_few_rows(planner, s);
     /* In another collation, the order of a side decides which spelling stays. */
     for (unsigned i = 0; i < layout.key_count; i++)
         is_binary &= layout.collations[i] == ORDERED_BYTES;

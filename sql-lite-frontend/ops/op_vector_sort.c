@@ -11,6 +11,7 @@
 #include "sql-lite-frontend/batch/window/window_pages.h"
 #include "sql-lite-frontend/ops/vector_operators.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 struct vector_sort_op {
     struct stream_op base;
@@ -19,6 +20,7 @@ struct vector_sort_op {
     struct window_plan *window; /* NULL: it only sorts */
     unsigned passed;            /* its first columns are the child's; the others are the calls' */
     const char *purpose;        /* for EXPLAIN */
+    struct few_rows *few;       /* NULL: the sorter takes any number of rows */
     struct vector_sorter sorter;
     struct window_results results;
     struct window_split split;
@@ -121,6 +123,7 @@ static void vector_sort_close(struct op *op)
     struct vector_sort_op *s = (struct vector_sort_op *)op;
 
     sdb__stream_op_close(op);
+    if (!s->sorter.run) return;
     s->results = (struct window_results){.count = 0}; /* its memory is in the sorter's pool */
     sdb__vector_sorter_done(&s->sorter);
 }
@@ -134,13 +137,22 @@ static sdb_status sort_child(struct vector_sort_op *s)
     bool has_bad_frame = false;
     uint64_t rows;
 
+    sdb__arena_reset(&s->base.op.eval.texts);
     if (s->window) {
-        sdb__arena_reset(&s->base.op.eval.texts);
         has_bad_frame = sdb__window_bind(s->window, &s->base.op.eval) != SDB_OK;
         s->plan.split_count = sdb__window_plan_split(s->window, &s->split);
         s->plan.overlap_rows = s->split.behind + s->split.ahead;
     }
-    TRY(sdb__vector_sorter_load(sorter, &s->plan, s->child, s->window ? 0 : s->base.op.most));
+    const sdb_status status =
+        sdb__vector_sorter_load(sorter, &s->plan, s->child, s->window ? 0 : s->base.op.most, s->few,
+                                &s->base.op.eval.texts);
+
+    if (status == SDB_END && !sorter->run) {
+        sdb__few_rows_sort(s->few, &s->plan.order, s->base.op.most);
+        s->base.stream = sdb__few_rows_stream(s->few);
+        return SDB_OK;
+    }
+    TRY(status);
     /* A frame is an error only if there is a row, as in SQLite. */
     if (has_bad_frame && sorter->rows) TRY(sdb__window_bind(s->window, &s->base.op.eval));
     s->returned = 0;
@@ -220,6 +232,8 @@ struct op *sdb__op_sort_for(struct planner *planner, struct op *child, const str
     if (!s) return NULL;
     s->passed = width;
     s->purpose = purpose;
+    if (session_optimizes(planner->run->sql, OPTIMIZE_FEW_ROWS))
+        s->few = sdb__plan_alloc(planner, 1, sizeof *s->few);
     sdb__op_name(&s->base.op, child);
     return &s->base.op;
 }

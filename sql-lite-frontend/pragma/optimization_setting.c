@@ -9,8 +9,8 @@
 #include "sql-lite-frontend/pragma/handlers.h"
 
 /* In the order of their bits. */
-static const char *const optimization_names[] = {"indexes",    "vectors",  "threads",
-                                                 "flattening", "pushdown", "shared_plans"};
+static const char *const optimization_names[] = {
+    "indexes", "vectors", "threads", "flattening", "pushdown", "shared_plans", "few_rows"};
 enum { OPTIMIZATION_COUNT = sizeof optimization_names / sizeof *optimization_names };
 _Static_assert(OPTIMIZE_ALL == (1 << OPTIMIZATION_COUNT) - 1, "each optimization has a name");
 
@@ -53,7 +53,7 @@ sdb_status sdb__set_optimizations(struct sdb_sql *sql, const struct statement *p
 
         if (!named)
             return FAIL(SDB_INVALID, "unknown optimization \"%.*s\"; use all, indexes, vectors, "
-                        "threads, flattening, pushdown or shared_plans", (int)size, list);
+                        "threads, flattening, pushdown, shared_plans or few_rows", (int)size, list);
         disabled |= named;
         list += size;
     }

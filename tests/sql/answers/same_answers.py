@@ -19,7 +19,7 @@ from template import render
 
 SIZES = {"small": 50, "mid": 1500, "big": 12000}
 SMALL_SIZES = {"small": 50, "mid": 300, "big": 1200}
-OPTIMIZATIONS = "indexes vectors threads flattening pushdown shared_plans".split()
+OPTIMIZATIONS = "indexes vectors threads flattening pushdown shared_plans few_rows".split()
 # A change of the settings empties the plan cache, so they last for several statements.
 STATEMENTS_PER_SETTING = 6
 # For a few queries every allocation fails in turn, unless there are more than this.
