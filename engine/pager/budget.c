@@ -27,7 +27,7 @@ enum { AGAIN_AFTER = 1024 }; /* frames that were asked for: then those beyond ar
 
 void sdb__pool_measure_locked(struct pager *p)
 {
-    uint64_t bytes = sdb__map_bytes(&p->map) + p->next_id * sizeof(uint64_t) +
+    uint64_t bytes = sdb__map_bytes(&p->map) + p->partial.bytes + p->next_id * sizeof(uint64_t) +
                      p->free_id_capacity * sizeof *p->free_ids + sdb__change_buffer_bytes_locked(p);
 
     atomic_store_explicit(&p->other_bytes, bytes, memory_order_relaxed);

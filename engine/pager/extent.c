@@ -173,8 +173,9 @@ sdb_status sdb__pager_extent_adopt(struct pager *p, const struct extent *extent,
 static sdb_status find_locked(struct pager *p, uint64_t id, uint64_t size,
                               struct extent *out_extent)
 {
-    struct map_entry entry = sdb__map_get(&p->map, id);
+    struct map_entry entry;
 
+    TRY(pool_find_locked(p, id, &entry));
     if (entry.place == 0 || place_kind(entry.place) != PLACE_EXTENT ||
         place_blocks(entry.place) != stored_blocks(p->options.file, size))
         return FAIL(SDB_CORRUPT,

@@ -7,6 +7,8 @@
  */
 #include "engine/pager/extent_cache.h"
 
+#include <string.h>
+
 #include "engine/base/inline.h"
 #include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
@@ -16,6 +18,8 @@
 /* These suffice for the small columns on both sides of a large one, and for their checksums. */
 enum { RANGES_MAX = 4, RANGE_BYTES_MAX = 16384 };
 enum { FIRST_BUCKETS = 16 };
+enum { SECOND_READ_BYTES_MIN = 4096 }; /* a smaller extent is cached at its first read */
+enum { PERIODS_PER_BUDGET = 4 };
 
 static struct extent_shard *shard_of(struct pager *p, uint64_t id)
 {
@@ -57,6 +61,7 @@ void sdb__extent_cache_done(struct pager *p)
         for (uint32_t k = 0; k < shard->bucket_count; k++)
             while (shard->buckets[k]) unlink_entry(p, shard, &shard->buckets[k]);
         sdb__mem_free(p->allocator, shard->buckets);
+        sdb__mem_free(p->allocator, shard->read_periods);
         (void)pthread_mutex_destroy(&shard->lock);
     }
 }
@@ -136,6 +141,7 @@ void sdb__extent_cache_forget(struct pager *p, uint64_t id)
     ASSERT_HELD(&p->map_lock);
     (void)pthread_mutex_lock(&shard->lock);
     if (shard->entry_count && !MUTANT(replaced_value_stays_cached)) remove_entries(p, shard, id, 0);
+    if (id / EXTENT_SHARDS < shard->read_period_count) shard->read_periods[id / EXTENT_SHARDS] = 0;
     (void)pthread_mutex_unlock(&shard->lock);
 }
 
@@ -180,10 +186,9 @@ static void link_entry(struct pager *p, struct cached_extent *entry)
 
 static void add_entry(struct pager *p, const struct extent *extent, struct cached_extent *entry)
 {
-    struct map_entry current;
-
     (void)pthread_mutex_lock(&p->map_lock);
-    current = sdb__map_get(&p->map, entry->id);
+    const struct map_entry current = pool_entry_locked(p, entry->id);
+
     if ((current.place == extent->place && current.checksum == extent->checksum) ||
         MUTANT(replaced_value_gets_cached))
         link_entry(p, entry);
@@ -191,6 +196,43 @@ static void add_entry(struct pager *p, const struct extent *extent, struct cache
     (void)pthread_mutex_lock(&p->pool_lock);
     sdb__pool_fit_locked(p);
     (void)pthread_mutex_unlock(&p->pool_lock);
+}
+
+/*
+ * Notes a read from the file, and returns whether the cache could have kept the extent since the
+ * previous one. Time passes in periods, in each of which a part of the budget's size is read.
+ */
+static bool was_read_recently(struct pager *p, const struct cached_extent *entry)
+{
+    struct extent_shard *shard = shard_of(p, entry->id);
+    const size_t slot = entry->id / EXTENT_SHARDS;
+    const uint64_t missed = atomic_fetch_add(&p->extents.missed_bytes, entry->size);
+    const uint64_t period_bytes = p->budget_bytes / PERIODS_PER_BUDGET + 1;
+    const unsigned now = 1 + (unsigned)(missed / period_bytes % UINT8_MAX);
+    sdb_status status = SDB_OK;
+    unsigned then = 0;
+
+    (void)pthread_mutex_lock(&shard->lock);
+    const size_t count = shard->read_period_count;
+
+    if (slot >= count)
+        ASIDE(status = sdb__mem_reserve(p->allocator, &shard->read_periods,
+                                        &shard->read_period_count, slot + 1, 1));
+    if (status == SDB_OK) {
+        memset(shard->read_periods + count, 0, shard->read_period_count - count);
+        then = shard->read_periods[slot];
+        shard->read_periods[slot] = (uint8_t)now;
+    }
+    (void)pthread_mutex_unlock(&shard->lock);
+    return then && (now + UINT8_MAX - then) % UINT8_MAX <= PERIODS_PER_BUDGET;
+}
+
+static bool is_admitted(struct pager *p, const struct cached_extent *entry)
+{
+    if (entry->size > (entry->is_whole ? p->extents.entry_bytes_max : RANGE_BYTES_MAX))
+        return false;
+    return (!entry->is_whole || entry->size < SECOND_READ_BYTES_MIN ||
+            was_read_recently(p, entry)) && !sdb__pager_extents_are_uncached();
 }
 
 sdb_status sdb__extent_cache_load(struct pager *p, uint64_t id, const struct extent *extent,
@@ -210,9 +252,7 @@ sdb_status sdb__extent_cache_load(struct pager *p, uint64_t id, const struct ext
         sdb__mem_free(p->allocator, entry);
         return status;
     }
-    if (id != PAGE_NONE && !sdb__pager_extents_are_uncached() &&
-        size <= (entry->is_whole ? atomic_load(&p->extents.entry_bytes_max) : RANGE_BYTES_MAX))
-        add_entry(p, extent, entry);
+    if (id != PAGE_NONE && is_admitted(p, entry)) add_entry(p, extent, entry);
     *out_entry = entry;
     return SDB_OK;
 }

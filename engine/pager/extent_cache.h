@@ -6,6 +6,9 @@
  * pins the entry and uses its bytes in place. The pin outlasts eviction, the extent and the pager.
  * A whole extent was verified when it was read; a range was not, except by decryption.
  *
+ * A whole extent of 4 KiB or more is cached at its second read. Many are read only once, and
+ * faulting in new memory for them costs more than reading them.
+ *
  * Entries share the cache's budget with the pages (budget.c). Any thread may call.
  */
 #ifndef SDB_ENGINE_PAGER_EXTENT_CACHE_H
@@ -39,8 +42,8 @@ uint64_t sdb__extent_cache_stamp(const struct pager *pager);
 
 /*
  * Reads a range of an extent into a pinned entry; `offset` is a multiple of SPACE_BLOCK. The cache
- * keeps the entry if `id` still names the extent and the size suits it. `id` may be PAGE_NONE.
- * The caller holds no latch. Errors are those of sdb__pager_extent_read.
+ * keeps the entry if `id` still names the extent, and its size and earlier reads qualify it. `id`
+ * may be PAGE_NONE. The caller holds no latch. Errors are those of sdb__pager_extent_read.
  */
 SDB_MUST_USE sdb_status sdb__extent_cache_load(struct pager *pager, uint64_t id,
                                                const struct extent *extent, uint64_t offset,
@@ -63,12 +66,15 @@ struct extent_shard {
     pthread_mutex_t lock; /* is taken last, also under pool_lock or map_lock */
     struct cached_extent **buckets;
     uint32_t bucket_count, entry_count, hand;
+    uint8_t *read_periods; /* by id / EXTENT_SHARDS: when it was last read from the file; or 0 */
+    size_t read_period_count;
 };
 
 struct extent_cache {
     struct extent_shard shards[EXTENT_SHARDS];
     _Atomic uint64_t bytes; /* of the entries that can be found */
     _Atomic uint64_t stamp;
+    _Atomic uint64_t missed_bytes; /* the clock of read_periods */
     _Atomic uint64_t entry_bytes_max; /* set with the budget */
     unsigned hand;                    /* the shard to sweep next; under pool_lock */
     int64_t aging_bytes;              /* still to be swept; under pool_lock */

@@ -28,7 +28,16 @@ enum { FETCHING_PART = 4 }; /* of the frames, those that fetches may have at onc
 
 sdb_status sdb__fetch_find(struct pager *p, uint64_t id, struct map_entry *out_entry)
 {
-    *out_entry = sdb__pool_entry(p, id);
+    (void)pthread_mutex_lock(&p->map_lock);
+    const sdb_status status = pool_find_locked(p, id, out_entry);
+
+    /* A read needs the seal next, which may span two cache lines. */
+    if (p->map.has_seals && out_entry->place && !p->partial.directory) {
+        __builtin_prefetch(map_seal(&p->map, id));
+        __builtin_prefetch(map_seal(&p->map, id) + 1);
+    }
+    (void)pthread_mutex_unlock(&p->map_lock);
+    TRY(status);
     if (!place_is_page(out_entry->place))
         return FAIL(
             SDB_CORRUPT,
@@ -67,7 +76,7 @@ static sdb_status verify_fetched(struct pager *p, const struct fetch *f)
 
     if (p->map.has_seals) { /* only under a glance can the entry have changed, which then fails */
         (void)pthread_mutex_lock(&p->map_lock);
-        seal = *map_seal(&p->map, f->id);
+        seal = p->partial.directory ? sdb__partial_map_seal(p, f->id) : *map_seal(&p->map, f->id);
         (void)pthread_mutex_unlock(&p->map_lock);
     }
     status =

@@ -244,6 +244,7 @@ sdb_status sdb__pool_take_id(struct pager *p, uint64_t *out_id)
     uint64_t id = 0;
 
     (void)pthread_mutex_lock(&p->map_lock);
+    assert(!p->partial.directory);
     if (p->free_id_count) {
         id = p->free_ids[--p->free_id_count];
     } else {

@@ -26,6 +26,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/mem.h"
+#include "engine/base/memory_limit.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
@@ -67,9 +68,10 @@ void sdb__map_done(struct map *map)
 
 /*
  * Gives memory to as many chunks again as there are, up to CHUNKS_MOST: a writer who asks the
- * system for more waits for whoever fetches memory for the cache meanwhile.
+ * system for more waits for whoever fetches memory for the cache meanwhile. A load gets all that
+ * it `needs` at once.
  */
-static sdb_status make_chunks(struct map *map)
+static sdb_status make_chunks(struct map *map, size_t needs)
 {
     size_t count = map->made ? map->made : 1;
     const size_t bytes = map_chunk_bytes(map->per_chunk, map->has_seals);
@@ -77,15 +79,18 @@ static sdb_status make_chunks(struct map *map)
     uint64_t *fresh;
 
     if (count > CHUNKS_MOST) count = CHUNKS_MOST;
+    if (count < needs) count = needs;
     TRY(sdb__mem_reserve(map->allocator, &map->chunks, &map->capacity, map->made + count,
                          sizeof *map->chunks));
-    entries = sdb__mem_zalloc(map->allocator, count, bytes);
+    entries = count <= SIZE_MAX / bytes ? sdb__mem_alloc(map->allocator, count * bytes) : NULL;
     fresh = sdb__mem_zalloc(map->allocator, count * (map->per_chunk / 64), sizeof *fresh);
     if (!entries || !fresh) {
         sdb__mem_free(map->allocator, entries);
         sdb__mem_free(map->allocator, fresh);
         return SDB_NOMEM;
     }
+    sdb__mem_populate(map->allocator, entries, count * bytes);
+    memset(entries, 0, count * bytes);
     for (size_t i = 0; i < count; i++)
         map->chunks[map->made++] = (struct map_chunk){
             .entries = entries + i * (bytes / sizeof *entries),
@@ -97,9 +102,29 @@ sdb_status sdb__map_reach(struct map *map, uint64_t id)
 {
     size_t need = (size_t)(id / map->per_chunk) + 1;
 
-    while (map->made < need) TRY(make_chunks(map));
+    if (map->made < need) TRY(make_chunks(map, need - map->made));
     if (map->count < need) map->count = need;
     return SDB_OK;
+}
+
+void sdb__map_take_loaded(struct map *map, struct map *loaded)
+{
+    const struct space empty = map->space;
+
+    assert(!map->chunks && map->has_seals == loaded->has_seals && map->epoch == loaded->epoch);
+    map->chunks = loaded->chunks;
+    map->count = loaded->count;
+    map->capacity = loaded->capacity;
+    map->made = loaded->made;
+    map->directory = loaded->directory;
+    map->pages = loaded->pages;
+    map->extents = loaded->extents;
+    map->extent_blocks = loaded->extent_blocks;
+    map->packed = loaded->packed;
+    map->packed_blocks = loaded->packed_blocks;
+    map->space = loaded->space;
+    map->space.floor = empty.floor;
+    *loaded = (struct map){.allocator = map->allocator, .space = empty};
 }
 
 uint64_t sdb__map_bytes(const struct map *map)

@@ -4,7 +4,7 @@
  *
  * On disk the map is *chunks* of page_size bytes, page_size / 16 entries each, and a *directory*,
  * which lists a place and a checksum for each chunk. Both are written anew where they changed. In
- * memory the map is whole.
+ * memory the map is whole; a reader may use partial_map.h instead.
  *
  * An entry is (place u64, checksum u64). A place packs first block (40 bits), blocks − 1 (22), kind
  * (2); 0 is "no such page", which no real place can be, since block 0 holds a superblock.
@@ -195,6 +195,19 @@ void sdb__map_unpinned(struct map *map);
 void sdb__map_retire(struct map *map, uint64_t place, bool pinned);
 
 /* ---- reading a stored map, for opening and for checking ------------------------------------ */
+
+/* Whether a place lies between the superblocks and the end of a checkpoint's blocks. */
+static inline bool map_is_inside(const struct superblock *superblock, uint64_t place)
+{
+    return place_first(place) >= SUPERBLOCK_SLOTS * SUPERBLOCK_SIZE / SPACE_BLOCK &&
+           place_first(place) + place_blocks(place) <= superblock->end_block;
+}
+
+/* Whether that checkpoint's entry for `id` can have this place, which is not 0. */
+bool sdb__map_place_is_valid(const struct superblock *superblock, uint64_t id, uint64_t place);
+
+/* Moves the contents of a map that was just loaded to an empty one, which keeps its floor. */
+void sdb__map_take_loaded(struct map *map, struct map *loaded);
 
 /* One problem in a stored map; returns false to stop. */
 typedef bool (*map_problem_fn)(void *context, const char *problem);

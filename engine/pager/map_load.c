@@ -46,14 +46,6 @@ static sdb_status complain(struct loader *l, const char *format, unsigned long l
     return FAIL(SDB_CORRUPT, "%s: %s", sdb__io_path(l->file), text);
 }
 
-static bool is_inside(const struct loader *l, uint64_t place)
-{
-    uint64_t first = place_first(place), blocks = place_blocks(place);
-
-    return first >= SUPERBLOCK_SLOTS * SUPERBLOCK_SIZE / SPACE_BLOCK &&
-           first + blocks <= l->superblock->end_block;
-}
-
 /*
  * Reads `bytes` bytes from a place of the map's own and verifies them. *out_good says whether they
  * can be used.
@@ -65,7 +57,7 @@ static sdb_status read_verified(struct loader *l, struct map_entry at, uint8_t *
     sdb_status status = SDB_CORRUPT;
 
     *out_good = false;
-    if (is_inside(l, at.place) && place_blocks(at.place) * SPACE_BLOCK >= bytes &&
+    if (map_is_inside(l->superblock, at.place) && place_blocks(at.place) * SPACE_BLOCK >= bytes &&
         place_first(at.place) + place_blocks(at.place) <= l->file_blocks) {
         status = sdb__space_claim(&l->map->space, place_first(at.place), place_blocks(at.place));
         if (status == SDB_NOMEM) return status;
@@ -82,19 +74,23 @@ static sdb_status read_verified(struct loader *l, struct map_entry at, uint8_t *
                     (unsigned long long)place_offset(at.place));
 }
 
+bool sdb__map_place_is_valid(const struct superblock *superblock, uint64_t id, uint64_t place)
+{
+    const uint64_t page_blocks = superblock->page_size / SPACE_BLOCK;
+
+    if (!map_is_inside(superblock, place) || id >= superblock->page_limit || id == 0) return false;
+    if (place_kind(place) == PLACE_PACKED)
+        return place_blocks(place) < page_blocks && (superblock->features & FEATURE_PACKING);
+    return place_kind(place) == PLACE_PAGE ? place_blocks(place) == page_blocks
+                                           : place_kind(place) == PLACE_EXTENT;
+}
+
 /* Takes over one entry of chunk bytes. */
 static sdb_status take_entry(struct loader *l, uint64_t id, struct map_entry entry,
                              struct map_entry *out)
 {
-    uint64_t page_blocks = l->superblock->page_size / SPACE_BLOCK;
-
     if (entry.place == 0) return SDB_OK;
-    if (place_kind(entry.place) > PLACE_PACKED || !is_inside(l, entry.place) ||
-        id >= l->superblock->page_limit || id == 0 ||
-        (place_kind(entry.place) == PLACE_PAGE && place_blocks(entry.place) != page_blocks) ||
-        (place_kind(entry.place) == PLACE_PACKED &&
-         (place_blocks(entry.place) >= page_blocks ||
-          !(l->superblock->features & FEATURE_PACKING))))
+    if (!sdb__map_place_is_valid(l->superblock, id, entry.place))
         return complain(l, "page map: page %llu has an invalid address %#llx", id, entry.place);
     if (place_first(entry.place) + place_blocks(entry.place) > l->file_blocks) {
         l->beyond++;
@@ -179,6 +175,8 @@ sdb_status sdb__map_load(struct map *map, struct io_queue *queue, struct io_file
     if (superblock->chunks > file_bytes / superblock->page_size)
         return complain(&l, "superblock: %llu page map chunks do not fit in a file of %llu bytes",
                         superblock->chunks, file_bytes);
+    TRY(sdb__space_reach(&map->space, superblock->end_block < l.file_blocks ? superblock->end_block
+                                                                           : l.file_blocks));
     map->directory = (struct map_entry){superblock->directory_place,
                                         superblock->directory_checksum};
     directory = sdb__mem_alloc(map->allocator, bytes);

@@ -4,7 +4,8 @@
  *
  * Invariants: I1 a pager that was opened writes nothing until a page is evicted or a checkpoint is
  * made.
- * Costs: opening reads the page map. Not here: frames (frames.c), what the pages mean.
+ * Costs: opening reads the page map, or only its directory (partial_map.h).
+ * Not here: frames (frames.c), what the pages mean.
  */
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pager_context.h"
@@ -73,18 +74,6 @@ sdb_status sdb__pager_create(const struct pager_options *options, const struct s
     return SDB_OK;
 }
 
-/* Collects the ids below the page limit that name no page, lowest on top. */
-static sdb_status find_free_ids(struct pager *p)
-{
-    for (uint64_t id = p->next_id - 1; id > PAGE_NONE; id--)
-        if (sdb__map_get(&p->map, id).place == 0) {
-            TRY(sdb__mem_reserve(p->allocator, &p->free_ids, &p->free_id_capacity,
-                                 p->free_id_count + 1, sizeof *p->free_ids));
-            p->free_ids[p->free_id_count++] = (uint32_t)id;
-        }
-    return SDB_OK;
-}
-
 sdb_status sdb__pager_open(const struct pager_options *options, struct pager **out_pager)
 {
     struct superblock_pair pair;
@@ -104,16 +93,14 @@ sdb_status sdb__pager_open(const struct pager_options *options, struct pager **o
         status = sdb__io_sync(queue, options->file);
     newest = &pair.slot[status == SDB_OK ? pair.newest : 0];
     if (status == SDB_OK) status = pager_new(options, newest->page_size, &p);
-    if (status == SDB_OK)
-        status = sdb__map_load(&p->map, queue, options->file, newest, NULL, NULL);
-    if (status == SDB_OK) status = sdb__pool_reach_words(p, newest->page_limit);
     if (status == SDB_OK) {
         p->superblock = *newest;
         p->slot = pair.newest;
         p->lame = pair.status[pair.newest ^ 1] != SDB_OK;
         p->next_id = newest->page_limit > 1 ? newest->page_limit : 1;
-        status = find_free_ids(p);
+        status = sdb__partial_map_open(p, queue);
     }
+    if (status == SDB_OK) status = sdb__pool_reach_words(p, newest->page_limit);
     if (status == SDB_OK) {
         status = sdb__kept_load(p, queue, newest);
         sdb__pager_update_floor(p);
@@ -162,12 +149,11 @@ sdb_status sdb__pager_open_kept(struct pager *parent, const char *name, uint64_t
     p->of_parent = kept;
     borrow(p, cache_bytes);
     p->superblock = *s;
-    p->next_id = s->page_limit;
+    p->next_id = s->page_limit > 1 ? s->page_limit : 1;
     status = sdb__pool_queue_get(p, &queue);
     if (status == SDB_OK) {
-        status = sdb__map_load(&p->map, queue, options.file, s, NULL, NULL);
+        status = sdb__pool_load_map(p, queue);
         if (status == SDB_OK) status = sdb__pool_reach_words(p, s->page_limit);
-        if (status == SDB_OK) status = find_free_ids(p);
         sdb__pool_queue_put(p, queue);
         sdb__pool_measure_locked(p);
     }
@@ -197,6 +183,7 @@ void sdb__pager_close(struct pager *p)
     sdb__extent_cache_done(p);
     sdb__dirty_extents_done(p);
     sdb__pool_done(p);
+    sdb__partial_map_done(p);
     sdb__map_done(&p->map);
     (void)pthread_mutex_destroy(&p->queue_lock);
     (void)pthread_mutex_destroy(&p->map_lock);

@@ -65,6 +65,7 @@ struct pager_options {
     uint64_t cache_most_bytes; /* what sdb__pager_resize may make of that */
     sdb_cache_policy cache_policy;
     bool readonly;
+    bool defers_map; /* partial_map.h */
     /* The caller discards the file if the first checkpoint is interrupted: one sync is enough. */
     bool discards_partial_file;
     /* The new file gets no superblock, and so needs no sync, before sdb__pager_publish. */

@@ -82,6 +82,7 @@ sdb_status sdb__pool_take(struct pager *p, uint64_t bytes, enum place_kind kind,
 
     TRY(sdb__pager_check_file_if_due(p));
     (void)pthread_mutex_lock(&p->map_lock);
+    assert(!p->partial.directory);
     status = sdb__space_take(&p->map.space, blocks, &first);
     (void)pthread_mutex_unlock(&p->map_lock);
     if (status == SDB_OK) *out_place = place_pack(first, blocks, kind);
@@ -93,11 +94,7 @@ struct map_entry sdb__pool_entry(struct pager *p, uint64_t id)
     struct map_entry entry;
 
     (void)pthread_mutex_lock(&p->map_lock);
-    entry = sdb__map_get(&p->map, id);
-    if (p->map.has_seals && entry.place) { /* a read needs the seal next; it may span two lines */
-        __builtin_prefetch(map_seal(&p->map, id));
-        __builtin_prefetch(map_seal(&p->map, id) + 1);
-    }
+    entry = pool_entry_locked(p, id);
     (void)pthread_mutex_unlock(&p->map_lock);
     return entry;
 }

@@ -3,7 +3,8 @@
  * pool.h: the pager from inside: frames, and who locks what. State words: resident.h.
  *
  * Locks, in this order: page latches (top down) → pool_lock → map_lock → queue_lock. Nothing does
- * I/O under pool_lock or queue_lock; under map_lock only the truncation of the file.
+ * I/O under pool_lock or queue_lock; under map_lock only the truncation of the file, and reads of
+ * the page map that were deferred.
  * A frame's `id` changes under pool_lock or under the exclusive latch of the page that owns it;
  * `dirty` and `epoch` change under the page's latch: to dirty under an exclusive one, to clean
  * under any by whoever wrote it, or has a copy that he is about to write (copies.c).
@@ -22,6 +23,7 @@
 #include "engine/pager/kept.h"
 #include "engine/pager/map.h"
 #include "engine/pager/pager.h"
+#include "engine/pager/partial_map.h"
 #include "engine/pager/stored.h"
 
 enum { POOL_BATCH = 32, POOL_SHARDS = 16, POOL_FRAMES_LEAST = 64 };
@@ -105,6 +107,7 @@ struct pager {
 
     pthread_mutex_t map_lock;
     struct map map;
+    struct partial_map partial;
     struct change_buffer changes;
     uint8_t *_Atomic scratch; /* scratch.h; NULL while it is taken */
     bool packs; /* what is moved shall come closer to the beginning; under map_lock */
@@ -228,8 +231,23 @@ void sdb__pool_room_put(struct pager *p, struct pack_room *room); /* NULL is all
 /* Blocks for `bytes`, or why not. */
 SDB_MUST_USE sdb_status sdb__pool_take(struct pager *p, uint64_t bytes, enum place_kind kind,
                                        uint64_t *out_place);
-/* What the map says of an id at this instant. */
+/* What the map says of an id at this instant. In a partial map, the id has been prepared. */
 struct map_entry sdb__pool_entry(struct pager *p, uint64_t id);
+
+static inline struct map_entry pool_entry_locked(const struct pager *p, uint64_t id)
+{
+    return p->partial.directory ? sdb__partial_map_get(p, id) : sdb__map_get(&p->map, id);
+}
+
+/* The same for any id. */
+SDB_MUST_USE static inline sdb_status pool_find_locked(struct pager *p, uint64_t id,
+                                                       struct map_entry *out_entry)
+{
+    const sdb_status status = p->partial.directory ? sdb__partial_map_prepare(p, id) : SDB_OK;
+
+    *out_entry = status == SDB_OK ? pool_entry_locked(p, id) : (struct map_entry){0, 0};
+    return status;
+}
 
 /* Undoes a take whose place nothing refers to yet. */
 void sdb__pool_untake(struct pager *p, uint64_t place);

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/pager/partial_map.h"
 #include "engine/pager/uncached.h"
 #include "index/btree/btree_erase.h"
 #include "index/btree/btree_inner.h"
@@ -137,6 +138,7 @@ sdb_status sdb__btree_clone_write(struct btree_clone *c)
 
     assert(page_size == sdb__pager_page_size(c->target->pager));
     c->bulk.pager = c->target->pager;
+    TRY(sdb__pager_load_map(c->source->pager));
     /* Each page takes at least a block. */
     c->pages_left = sdb__pager_content_bytes(c->source->pager) / SPACE_BLOCK;
     TRY(sdb__buffer_reserve(c->allocator, &c->root, page_size));

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/pager/partial_map.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/dict.h"
@@ -131,6 +132,7 @@ static sdb_status walk_pages(sdb_keyspace *keyspace, struct taking *taking)
 
     sdb__snapshot_open(keyspace->db, &snapshot);
     status = sdb__keyspace_alive(keyspace);
+    if (status == SDB_OK) status = sdb__pager_load_map(keyspace->db->pager);
     if (status == SDB_OK) status = sdb__keyspace_each_tree(keyspace, add_tree, taking);
     sdb__snapshot_close(keyspace->db, &snapshot);
     return status;

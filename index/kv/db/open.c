@@ -6,7 +6,7 @@
  * commit, and a clean close ends it. A new database is made under a marker (birth.h).
  * Invariants: I1 the file is locked before a byte of it is judged. I2 after a clean close the file
  *   alone is the database. I3 a dead handle changes nothing more on disk.
- * Costs: opening reads the page map and the catalog; creating syncs three times.
+ * Costs: opening reads the catalog, and for an owner the page map; creating syncs three times.
  * Not here: closing (close.c), recovery (recover.c), checkpoints (checkpoint_run.c).
  */
 #include <errno.h>
@@ -339,6 +339,7 @@ static sdb_status open_database(sdb_db *db)
     const bool is_lazy = sdb__share_is_lazy_reader(db);
     uint64_t log_id;
 
+    options.defers_map = is_lazy || db->readonly;
     TRY(sdb__pager_open(&options, &db->pager));
     TRY(sdb__db_load(db));
     TRY(sdb__pager_recall_erased(db->pager));

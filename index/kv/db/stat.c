@@ -3,8 +3,8 @@
  * stat.c: figures.
  *
  * Idea: each floor counts for itself; here the counts are put side by side.
- * Invariants: I1 nothing here waits for I/O, but for what snapshots hold when the handle is for
- *   reading only: that is found out the first time. Costs: a few short locks.
+ * Invariants: I1 nothing here waits for I/O, except that a handle which has only read loads the
+ *   page map, and what snapshots hold, the first time. Costs: a few short locks.
  * Not here: history, rates; who wants them asks twice.
  */
 #include <assert.h>
@@ -13,6 +13,7 @@
 
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "engine/pager/partial_map.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/handle_state.h"
@@ -92,11 +93,13 @@ static void add_archive(sdb_db *db, sdb_stats *s)
 uint64_t sdb__db_content_pages(sdb_db *db, uint64_t more_bytes)
 {
     uint64_t page_size = sdb__pager_page_size(db->pager), pages = 0;
+    const bool holds_file = db_begin_read(db), is_guest = db->guest != NULL;
 
-    if (db_reads_as_guest(db)) { /* if the owner does not answer, nothing can be committed */
-        ASIDE(GUEST_ADMIN(db, ADMIN_CONTENT_PAGES, .a = more_bytes, .result = &pages));
-        return pages;
-    }
+    /* If either fails, nothing can be committed. */
+    ASIDE(is_guest ? GUEST_ADMIN(db, ADMIN_CONTENT_PAGES, .a = more_bytes, .result = &pages)
+                   : sdb__pager_load_map(db->pager));
+    if (holds_file) sdb__share_end_read(db);
+    if (is_guest) return pages;
     return (sdb__pager_content_bytes(db->pager) + more_bytes + page_size - 1) / page_size;
 }
 
@@ -111,9 +114,10 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
         return FAIL(SDB_INVALID, "sdb_stat: set out_stats->size to sizeof(sdb_stats) first");
     if (db->inherited) return sdb__db_alive(db);
     const bool holds_file = db_begin_read(db), is_guest = db->guest != NULL;
-    const sdb_status status = is_guest ? GUEST_ADMIN(db, ADMIN_STAT, .result = out_stats)
-                                       : sdb__pager_find_held(db->pager);
+    sdb_status status = is_guest ? GUEST_ADMIN(db, ADMIN_STAT, .result = out_stats)
+                                 : sdb__pager_load_map(db->pager);
 
+    if (!is_guest && status == SDB_OK) status = sdb__pager_find_held(db->pager);
     if (holds_file) sdb__share_end_read(db);
     if (is_guest || status != SDB_OK) return status;
     (void)snprintf(s.backend, sizeof s.backend, "%s", sdb__io_name(db->io));

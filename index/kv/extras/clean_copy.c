@@ -21,6 +21,7 @@
 #include "engine/io/overlay.h"
 #include "engine/pager/backup_mark.h"
 #include "engine/pager/pager_erase.h"
+#include "engine/pager/partial_map.h"
 #include "engine/pager/space.h"
 #include "engine/platform/tunable.h"
 #include "index/kv/core/above.h"
@@ -138,6 +139,7 @@ static sdb_status begin_reading(struct clean_copy *c, sdb_db *db)
     (void)pthread_mutex_unlock(&db->commit_lock);
     TRY(status);
     TRY(sdb__db_alive(db));
+    TRY(sdb__pager_load_map(db->pager));
     c->total_bytes = sdb__pager_content_bytes(db->pager);
     /* The archive must not lose a commit that the copy has. */
     if (wal && db->archive && sdb__wal_sync(wal, c->position.lsn) != SDB_OK)

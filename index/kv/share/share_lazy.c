@@ -28,6 +28,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/file_check.h"
 #include "engine/pager/pager_context.h"
+#include "engine/pager/partial_map.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/share/share_guest.h"
@@ -185,6 +186,7 @@ static bool is_file_unchanged(const struct host *host)
 /*
  * Returns 0, EAGAIN, or why the file cannot be shared. A board or a log of an earlier owner needs
  * a full open. If the file has been moved, those at its old path belong to another database.
+ * That open also reports why the page map cannot be loaded.
  */
 static int take_ownership(struct host *host)
 {
@@ -195,6 +197,7 @@ static int take_ownership(struct host *host)
     if (!error && (host_board(host) || !is_file_unchanged(host) ||
                    (has_path && sdb__log_folders_exist(db->io, db->real_path) != SDB_NOTFOUND)))
         error = EAGAIN;
+    if (!error && sdb__pager_load_map(db->pager) != SDB_OK) error = EAGAIN;
     if (!error) error = sdb__host_take_lease(host, has_path ? db->real_path : NULL);
     if (!error) return 0;
     sdb__seat_release(host->fd);
@@ -205,7 +208,9 @@ static int take_ownership(struct host *host)
 /* As at an open (share_open.c), a handle that cannot share the file takes it for itself. */
 static bool take_unshared(struct host *host)
 {
-    if (sdb__db_lock_file(host->db) != SDB_OK || !is_file_unchanged(host)) return false;
+    if (sdb__db_lock_file(host->db) != SDB_OK || !is_file_unchanged(host) ||
+        sdb__pager_load_map(host->db->pager) != SDB_OK)
+        return false;
     host->has_place = false;
     sdb__pager_watch_file(host->db->pager);
     return true;
