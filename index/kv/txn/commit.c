@@ -113,6 +113,7 @@
 #include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/pager/dirty_extents.h"
+#include "engine/pager/extent_batch.h"
 #include "engine/pager/file_check.h"
 #include "index/kv/core/latest_commit.h"
 #include "index/kv/core/merge.h"
@@ -120,6 +121,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/txn/write_probe.h"
+#include "index/kv/writeset/spill_values.h"
 
 enum { MISS_SAMPLE = 8 }; /* one commit in so many counts the pages that it had to read */
 
@@ -128,6 +130,7 @@ struct pipeline {
     struct commit *commit;
     struct commit_body body;
     struct prepared extents, merged_extents;
+    struct spill *lender; /* owns `extents` until trees take them; NULL: the pipeline does */
     uint64_t lsn;
     enum { VERSIONS_UNDECIDED, VERSIONS_KEPT, VERSIONS_SKIPPED } versions;
 };
@@ -162,11 +165,12 @@ struct extent_writer {
     sdb_db *db;
     struct prepared *extents;
     bool are_results; /* of merges, which the next merge is likely to replace */
+    struct extent_batch batch;
 };
 
 static sdb_status write_extent(void *context, const struct kv_op *op)
 {
-    const struct extent_writer *writer = context;
+    struct extent_writer *writer = context;
     struct pager *pager = writer->db->pager;
     struct extent *extent = &writer->extents->extents[writer->extents->count];
 
@@ -178,7 +182,7 @@ static sdb_status write_extent(void *context, const struct kv_op *op)
     else if (writer->are_results)
         TRY(sdb__pager_extent_write_back(pager, op->value.data, op->value.size, extent));
     else
-        TRY(sdb__pager_extent_write(pager, op->value.data, op->value.size, extent));
+        TRY(sdb__extent_batch_add(&writer->batch, op->value.data, op->value.size, extent));
     writer->extents->count++;
     return SDB_OK;
 }
@@ -192,7 +196,26 @@ static sdb_status write_extents(sdb_db *db, const struct write_set *w, bool are_
     TRY(sdb__db_alive(db));
     TRY(sdb__mem_reserve(db->allocator, &extents->extents, &extents->capacity, max_count,
                          sizeof *extents->extents));
-    return sdb__commit_each_op(w, write_extent, &(struct extent_writer){db, extents, are_results});
+    struct extent_writer writer = {db, extents, are_results, {.pager = db->pager}};
+
+    return sdb__extent_batch_end(&writer.batch, sdb__commit_each_op(w, write_extent, &writer));
+}
+
+/* A spill in the database's own file has already written the extents. */
+static sdb_status prepare_extents(struct pipeline *p, const struct write_set *w)
+{
+    sdb_db *db = p->commit->db;
+    struct spill *spill = w->spill;
+
+    if (!spill || !w->large || spill->pager != db->pager || spill->runs->value_count != w->large ||
+        p->commit->kind->rereads_writes)
+        return write_extents(db, w, false, &p->extents);
+    TRY(sdb__mem_reserve(db->allocator, &p->extents.extents, &p->extents.capacity, w->large,
+                         sizeof *p->extents.extents));
+    sdb__spill_list_values(spill, p->extents.extents);
+    p->extents.count = w->large;
+    p->lender = spill;
+    return SDB_OK;
 }
 
 /* Gives up those that no tree has taken. */
@@ -226,7 +249,7 @@ static sdb_status admit(struct pipeline *p)
     if (!writes) return SDB_OK;
     if (writes->count > QUIET_MOST && !db->shared && sdb__share_has_others(db))
         db_expect_readers(db);
-    TRY(write_extents(db, writes, false, &p->extents));
+    TRY(prepare_extents(p, writes));
     sdb__commit_bring(db, writes);
     return SDB_OK;
 }
@@ -318,7 +341,7 @@ static sdb_status apply_in_order(const struct pipeline *p, const struct write_se
                                  struct prepared *extents, uint64_t number)
 {
     const struct commit *c = p->commit;
-    struct write_walk walk = {.w = w};
+    struct write_walk walk = {.w = w, .omits_values = w->spill == p->lender};
     sdb_status status;
     uint8_t *ops;
     size_t size;
@@ -520,6 +543,10 @@ sdb_status sdb__commit_run(struct commit *c)
         if (status == SDB_OK && options->tells_host)
             sdb__host_committed(db->host, options->session);
         if (c->kind->leave) c->kind->leave(c);
+    }
+    if (p.lender) {
+        sdb__spill_disown_values(p.lender, p.extents.next);
+        p.extents.count = p.extents.next;
     }
     drop_extents(db, &p.extents);
     if (status != SDB_OK) return status == SDB_IO ? sdb__db_kill(db, status) : status;

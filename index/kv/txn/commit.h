@@ -83,6 +83,11 @@ static inline bool writes_may_keep_many(const sdb_db *db, const struct write_set
 SDB_MUST_USE sdb_status sdb__commit_each_op(const struct write_set *w,
                                             sdb_status (*fn)(void *context, const struct kv_op *op),
                                             void *context);
+/* The same for an `fn` that does not read large values, whose bytes may be undefined. */
+SDB_MUST_USE sdb_status sdb__commit_each_key(const struct write_set *w,
+                                             sdb_status (*fn)(void *context,
+                                                              const struct kv_op *op),
+                                             void *context);
 /*
  * The rest is called under commit_lock. This checks a write set against the commits since its
  * snapshot, which is NULL for a batch. *out_keys is for commit.keys.

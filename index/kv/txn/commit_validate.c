@@ -13,11 +13,11 @@
 
 enum { FILTERED_KEYS_MAX = 16 }; /* a larger commit counts as one that may change any key */
 
-sdb_status sdb__commit_each_op(const struct write_set *w,
-                               sdb_status (*fn)(void *context, const struct kv_op *op),
-                               void *context)
+static inline sdb_status walk_ops(const struct write_set *w, bool omits_values,
+                                  sdb_status (*fn)(void *context, const struct kv_op *op),
+                                  void *context)
 {
-    struct write_walk walk = {.w = w};
+    struct write_walk walk = {.w = w, .omits_values = omits_values};
     sdb_status status;
     uint8_t *at;
     size_t size;
@@ -34,6 +34,20 @@ sdb_status sdb__commit_each_op(const struct write_set *w,
     }
     sdb__writes_walk_done(&walk);
     return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__commit_each_op(const struct write_set *w,
+                               sdb_status (*fn)(void *context, const struct kv_op *op),
+                               void *context)
+{
+    return walk_ops(w, false, fn, context);
+}
+
+sdb_status sdb__commit_each_key(const struct write_set *w,
+                                sdb_status (*fn)(void *context, const struct kv_op *op),
+                                void *context)
+{
+    return walk_ops(w, true, fn, context);
 }
 
 static bool has_model(const sdb_keyspace *keyspace)
@@ -166,7 +180,7 @@ static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint6
 
 static sdb_status validate_writes(struct validation *v, const struct write_set *w)
 {
-    if (v->keys != UINT64_MAX) return sdb__commit_each_op(w, validate_op, v);
+    if (v->keys != UINT64_MAX) return sdb__commit_each_key(w, validate_op, v);
     /* Such a batch can only fail because its keyspace was dropped. */
     if (!v->own && writes_have_one_keyspace(w) && sdb__keyspace_by_id(v->db, w->id_ones))
         return MUTANT(one_keyspace_batch_not_validated)
@@ -174,7 +188,7 @@ static sdb_status validate_writes(struct validation *v, const struct write_set *
                    : validate_op(v, &(struct kv_op){.code = OP_PUT, .keyspace = w->id_ones});
     /* Without a commit since a transaction began, the keyspaces that it changed still exist. */
     if (w->indexed && v->own && !v->snapshot && !v->db->claims) return SDB_OK;
-    return sdb__commit_each_op(w, validate_op, v);
+    return sdb__commit_each_key(w, validate_op, v);
 }
 
 sdb_status sdb__commit_validate(sdb_db *db, const struct write_set *w, const struct read_set *reads,

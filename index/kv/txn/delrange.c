@@ -137,7 +137,7 @@ sdb_status sdb__ranges_reserve(sdb_db *db, const struct write_set *w)
 {
     struct range_cost cost = {db, 0};
 
-    TRY(sdb__commit_each_op(w, add_range_cost, &cost));
+    TRY(sdb__commit_each_key(w, add_range_cost, &cost));
     if (cost.bytes >= LARGE_COMMIT_COST) {
         sdb__commit_note_large(db);
         cost.bytes = db->options.version_bytes;

@@ -135,7 +135,7 @@ static sdb_status redirect_op(struct redirection *r, const struct kv_op *op, uin
     if (status == SDB_END) status = find_committed_row(r, keyspace, op, found);
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (memcmp(found, key, sizeof found) == 0) return SDB_OK;
-    status = sdb__commit_each_op(r->writes, stop_at_edit, keyspace);
+    status = sdb__commit_each_key(r->writes, stop_at_edit, keyspace);
     /* A transaction that edits the table may have seen that row, and removed it. */
     if (status == SDB_EXISTS && is_pending) return sdb__keyspace_conflict(keyspace);
     if (status == SDB_EXISTS)

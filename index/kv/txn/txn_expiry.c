@@ -140,7 +140,7 @@ sdb_status sdb__commit_set_time(sdb_db *db, const struct write_set *writes)
     struct late_values late = {db, sdb__expiry_now_ms(&db->expiry), db->commit_ms};
 
     if (late.now_ms >= late.wall_ms) return SDB_OK;
-    const sdb_status status = sdb__commit_each_op(writes, find_late_merge, &late);
+    const sdb_status status = sdb__commit_each_key(writes, find_late_merge, &late);
 
     if (status != SDB_EXISTS) return status;
     db->commit_ms = late.now_ms;

@@ -126,7 +126,7 @@ sdb_status sdb__writes_probe(sdb_db *db, const struct write_set *writes)
 
     if (db->is_memory || sdb__pager_is_all_cached(db->pager)) return SDB_OK;
     plan.cells = 0;
-    status = sdb__commit_each_op(writes, probe_op, &probe);
+    status = sdb__commit_each_key(writes, probe_op, &probe);
     if (probe.sound) sdb__mem_free(db->allocator, probe.sound);
     return status;
 }

@@ -11,7 +11,7 @@
  *
  * Invariants: I1 runs are in the order of their numbers, and do not overlap in them. I2 `pieces` is
  *   what `ranges` come to: disjoint, each with the number of the newest range that it is part of.
- *   I3 extents belong to one run; nothing else refers to them.
+ *   I3 blocks belong to one run; nothing else refers to them.
  * Costs: in memory some 100 bytes for every 32 KiB spilled, one block a run, and deleted ranges
  *   whole; of runs that were not merged yet or are searched, a byte and a half for each operation,
  *   and 1 %. In the file: each operation is written once for each time its run is merged,
@@ -26,6 +26,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/writeset/spill_values.h"
 
 sdb_status sdb__spill_new(const sdb_allocator *allocator, struct pager *pager,
                           _Atomic uint64_t *written, struct spill **out_spill)
@@ -50,6 +51,8 @@ void sdb__spill_free(struct spill *s)
     allocator = s->allocator;
     while (s->run_count) sdb__spill_run_done(s, &s->runs[--s->run_count]);
     sdb__mem_free(allocator, s->runs);
+    sdb__mem_free(allocator, s->values);
+    sdb__buffer_done(allocator, &s->stored);
     sdb__mem_free(allocator, s->gaps);
     sdb__mem_free(allocator, s->ranges);
     sdb__mem_free(allocator, s->pieces);
@@ -85,6 +88,7 @@ void sdb__spill_drop_blocks(struct spill *s, struct spill_run *run, size_t end)
 void sdb__spill_run_done(struct spill *s, struct spill_run *run)
 {
     sdb__spill_drop_blocks(s, run, run->count);
+    sdb__spill_release_values(s, run);
     sdb__mem_free(s->allocator, run->blocks);
     sdb__mem_free(s->allocator, run->keys);
     sdb__mem_free(s->allocator, run->starts);

@@ -21,6 +21,8 @@
  * Before the commit all are merged into one that is as the log wants it: deleted ranges, then for
  * each key what counts, without sequence numbers, in blocks of SPILL_LAST bytes.
  *
+ * Large values are stored apart, and runs hold references to them (spill_values.h).
+ *
  * One thread at a time.
  */
 #ifndef SDB_INDEX_KV_SPILL_H
@@ -41,6 +43,7 @@ struct spill_block {
     struct extent more; /* what is left of a single operation of about 2 GiB; place 0: nothing */
     uint64_t lone;      /* sequence number of the only operation; 0: they are in the block */
     uint32_t keyspace;  /* of the fence */
+    bool has_references;
     struct bytes fence;
 };
 
@@ -57,6 +60,8 @@ struct spill_run {
     unsigned level;     /* how often its operations were merged */
     struct live_filter *keys; /* NULL: any key may be in it */
     uint64_t op_count, op_bytes;
+    uint32_t *values;    /* the numbers that its references have */
+    size_t value_count, value_capacity;
     uint64_t read_bytes; /* by searches; a merge passes on those of its oldest run */
     /* the block that was read last */
     size_t loaded;      /* its number + 1; 0: none */
@@ -94,6 +99,10 @@ struct spill {
     struct spill_range *pieces; /* the same, disjoint, by keyspace and lower bound: the newest */
     size_t piece_count, piece_capacity;
     struct arena bounds;
+    struct spill_value *values; /* by number */
+    size_t value_count, value_capacity;
+    uint32_t free_value;    /* 1 + the first free number, or 0 */
+    struct buffer stored;   /* a block of the last run, while its references are replaced */
     struct buffer found;    /* what the last find or seek gave */
     struct buffer target;   /* a key being sought */
     bool is_searched;       /* a find or seek has asked the runs */
@@ -159,6 +168,7 @@ struct spill_writer {
     size_t block_bytes;   /* 0: SPILL_BLOCK */
     struct buffer block;
     size_t last;          /* where its last operation begins */
+    size_t value_bytes;   /* what its references will add to it when it is read */
     bool begun;           /* there is an operation before this block */
     struct buffer before; /* its key */
     uint32_t before_keyspace;
@@ -168,8 +178,12 @@ struct spill_writer {
 SDB_MUST_USE sdb_status sdb__spill_write(struct spill_writer *w, const struct spill_entry *entry);
 /* Writes what is left; afterwards, or after a failure, the writer's memory is given back. */
 SDB_MUST_USE sdb_status sdb__spill_write_end(struct spill_writer *w, sdb_status status);
-/* Reads a block of a run for the log: the operations in it. */
-SDB_MUST_USE sdb_status sdb__spill_read_last(struct spill *s, size_t block, struct buffer *buffer);
+/* Reads a block of the run for the log. With `omits_values`, large values may be undefined. */
+SDB_MUST_USE sdb_status sdb__spill_read_last(struct spill *s, size_t block, bool omits_values,
+                                             struct buffer *buffer);
+/* The same block as it is stored, with references. */
+SDB_MUST_USE sdb_status sdb__spill_read_stored(struct spill *s, size_t block,
+                                               struct buffer *buffer);
 
 /* To the first operation with a key >= key. SDB_END: there is none. */
 SDB_MUST_USE sdb_status sdb__spill_place(struct spill *s, struct spill_run *run, uint32_t keyspace,

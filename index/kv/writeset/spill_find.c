@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "index/kv/writeset/spill_values.h"
 
 enum { DEAD_SPAN_MIN = 32 }; /* operations; a shorter span is not remembered */
 
@@ -22,7 +23,7 @@ enum { DEAD_SPAN_MIN = 32 }; /* operations; a shorter span is not remembered */
 static sdb_status give(struct spill *s, const struct spill_entry *entry, struct kv_op *out_op)
 {
     s->found.size = 0;
-    TRY(sdb__buffer_append(s->allocator, &s->found, entry->at, entry->size));
+    TRY(sdb__spill_append_op(s, entry, &s->found));
     (void)sdb__op_read(s->found.data, s->found.data + s->found.size, out_op);
     return SDB_OK;
 }
@@ -96,7 +97,7 @@ sdb_status sdb__spill_chain(struct spill *s, uint32_t keyspace, struct bytes key
             place.op++;
             if (!sdb__spill_counts(s, &entry)) continue;
             if (op_replaces(entry.op.code)) out_ops->size = 0;
-            status = sdb__buffer_append(s->allocator, out_ops, entry.at, entry.size);
+            status = sdb__spill_append_op(s, &entry, out_ops);
         }
         sdb__spill_rest(s, &s->runs[i]);
         if (status < SDB_OK) return status;

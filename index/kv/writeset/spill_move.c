@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "engine/base/status.h"
+#include "index/kv/writeset/spill_values.h"
 
 struct extent_copy {
     struct extent *original, copy;
@@ -49,6 +50,8 @@ sdb_status sdb__spill_move(struct spill *s, struct spill_run *unfinished, struct
         assert(&s->runs[i] != unfinished);
         status = copy_spilled_run(&m, &s->runs[i]);
     }
+    for (size_t i = 0; i < s->value_count && status == SDB_OK; i++)
+        if (s->values[i].extent.place) status = copy_spilled_extent(&m, &s->values[i].extent);
     for (const struct extent_copy *c = m.copies; m.count && c < m.copies + m.count; c++) {
         if (status == SDB_OK) {
             sdb__pager_extent_discard(s->pager, c->original);
@@ -67,6 +70,11 @@ sdb_status sdb__spill_replace_last(struct spill *s, size_t block, struct bytes b
 {
     struct extent *old = &s->runs[0].blocks[block].extent, fresh;
 
+    if (s->runs[0].blocks[block].has_references) {
+        TRY(sdb__spill_read_stored(s, block, &s->stored));
+        sdb__spill_update_block(s, &s->stored, bytes);
+        bytes = (struct bytes){s->stored.data, s->stored.size};
+    }
     assert(s->last && bytes.size == old->size);
     TRY(sdb__pager_extent_write(s->pager, bytes.data, bytes.size, &fresh));
     sdb__pager_extent_discard(s->pager, old);

@@ -14,12 +14,12 @@ struct pager *sdb__spill_successor(const struct pager *pager);
 SDB_MUST_USE sdb_status sdb__spill_read_extent(struct pager *pager, const struct extent *extent,
                                                void *memory);
 /*
- * Copies all runs, and the `unfinished` one, to `to`, which becomes s->pager. After a failure
- * nothing has changed.
+ * Copies all values and runs, also the `unfinished` one, to `to`, which becomes s->pager. After a
+ * failure nothing has changed.
  */
 SDB_MUST_USE sdb_status sdb__spill_move(struct spill *s, struct spill_run *unfinished,
                                         struct pager *to);
-/* Replaces a block of the run for the log by as many other bytes. */
+/* Replaces a block of the run for the log by as many other bytes, with the same large puts. */
 SDB_MUST_USE sdb_status sdb__spill_replace_last(struct spill *s, size_t block, struct bytes bytes);
 
 #endif

@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "index/btree/btree.h"
 #include "index/kv/writeset/spill_move.h"
+#include "index/kv/writeset/spill_values.h"
 
 /* Memory of a block that is kept for the next one. */
 enum { KEEP_MOST = 1024 * 1024 };
@@ -78,7 +79,7 @@ static sdb_status add_block(struct spill_writer *w, const uint8_t *bytes, size_t
 {
     struct spill *s = w->s;
     struct spill_run *run = w->run;
-    struct spill_block block = {.lone = lone};
+    struct spill_block block = {.lone = lone, .has_references = w->value_bytes != 0};
 
     TRY(sdb__mem_reserve(s->allocator, &run->blocks, &run->capacity, run->count + 1,
                          sizeof *run->blocks));
@@ -91,6 +92,7 @@ static sdb_status add_block(struct spill_writer *w, const uint8_t *bytes, size_t
     }
     TRY(write_or_move(w, bytes, size, &block));
     run->blocks[run->count++] = block;
+    w->value_bytes = 0;
     s->bytes += size;
     atomic_fetch_add_explicit(s->written, size, memory_order_relaxed);
     return SDB_OK;
@@ -127,9 +129,14 @@ sdb_status sdb__spill_write(struct spill_writer *w, const struct spill_entry *en
 {
     size_t most = w->bare ? SPILL_LAST : w->block_bytes ? w->block_bytes : SPILL_BLOCK;
     size_t need = VARINT_MAX + entry->size;
+    const bool is_reference = spill_is_reference(w->s, &entry->op);
+    const size_t op_size = is_reference ? sdb__spill_put_size(w->s, &entry->op) : entry->size;
     uint8_t *to;
 
-    if (w->block.size + need > most) TRY(flush(w));
+    if (w->block.size + (w->bare ? w->value_bytes + VARINT_MAX + op_size : need) > most)
+        TRY(flush(w));
+    if (is_reference) TRY(sdb__spill_hold_value(w->s, w->run, &entry->op));
+    w->value_bytes += op_size - entry->size;
     if (need > most) {
         TRY(add_block(w, entry->at, entry->size, &entry->op, &entry->op, entry->seq));
     } else {
@@ -146,10 +153,10 @@ sdb_status sdb__spill_write(struct spill_writer *w, const struct spill_entry *en
     w->run->op_count++;
     w->run->op_bytes += entry->size;
     w->ops++;
-    w->bytes += entry->size;
+    w->bytes += op_size;
     w->merges += entry->op.code == OP_MERGE;
-    w->large += entry->op.code == OP_PUT &&
-                !sdb__op_is_inline(sdb__pager_page_size(w->s->pager), &entry->op);
+    w->large += is_reference || (entry->op.code == OP_PUT &&
+                                 !sdb__op_is_inline(sdb__pager_page_size(w->s->pager), &entry->op));
     return SDB_OK;
 }
 
@@ -180,9 +187,20 @@ static sdb_status read_block(struct spill *s, const struct spill_block *block,
     return SDB_OK;
 }
 
-sdb_status sdb__spill_read_last(struct spill *s, size_t block, struct buffer *buffer)
+sdb_status sdb__spill_read_stored(struct spill *s, size_t block, struct buffer *buffer)
 {
     return read_block(s, &s->runs[0].blocks[block], buffer);
+}
+
+sdb_status sdb__spill_read_last(struct spill *s, size_t block, bool omits_values,
+                                struct buffer *buffer)
+{
+    if (!s->runs[0].blocks[block].has_references) return sdb__spill_read_stored(s, block, buffer);
+    TRY(sdb__spill_read_stored(s, block, &s->stored));
+    buffer->size = 0;
+    if (buffer->capacity > KEEP_MOST) sdb__buffer_done(s->allocator, buffer);
+    return sdb__spill_append_block(s, (struct bytes){s->stored.data, s->stored.size}, omits_values,
+                                   buffer);
 }
 
 /* Lists where the operations of the loaded block begin. */

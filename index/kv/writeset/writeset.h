@@ -319,6 +319,7 @@ struct write_walk {
     const struct write_chunk *chunk; /* that was given last */
     size_t block;                    /* that will be given next */
     struct buffer bytes;
+    bool omits_values; /* the bytes of values that no leaf could hold may be undefined */
 };
 /* The next piece; never empty; borrowed until the next call. SDB_END: that was all. */
 SDB_MUST_USE sdb_status sdb__writes_next(struct write_walk *walk, uint8_t **out_ops,

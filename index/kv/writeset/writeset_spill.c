@@ -17,6 +17,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/writeset/placed.h"
+#include "index/kv/writeset/spill_values.h"
 
 uint64_t sdb__writes_memory(const struct write_set *w)
 {
@@ -72,12 +73,14 @@ static bool is_replaced(const struct write_set *w, const struct placed *p, size_
     return op_replaces(next.code);
 }
 
-static sdb_status write_placed(struct spill_writer *writer, const struct placed *p, uint64_t seq)
+/* Removes the operations that are replaced from a sorted list, and returns how many are left. */
+static size_t drop_replaced(const struct write_set *w, struct placed *placed, size_t count)
 {
-    struct spill_entry entry = {.at = p->at, .size = p->size, .seq = seq};
+    size_t kept = 0;
 
-    (void)sdb__op_read(p->at, p->at + p->size, &entry.op);
-    return sdb__spill_write(writer, &entry);
+    for (size_t i = 0; i < count; i++)
+        if (!is_replaced(w, &placed[i], count - i)) placed[kept++] = placed[i];
+    return kept;
 }
 
 /* Writes the operations on keys as a run, and adds that to the others. */
@@ -98,9 +101,8 @@ static sdb_status write_run(struct write_set *w)
         run.first_seq = s->next_seq;
         run.end_seq = s->next_seq + (w->count - w->spilled);
         run.keys = sdb__live_new(w->allocator, count + count / 2); /* NULL: it goes without */
-        for (size_t i = 0; i < count && status == SDB_OK; i++)
-            if (!is_replaced(w, &placed[i], count - i))
-                status = write_placed(&writer, &placed[i], s->next_seq + placed[i].rank);
+        status = sdb__spill_write_placed(&writer, placed, drop_replaced(w, placed, count),
+                                         s->next_seq, w->large != 0);
         status = sdb__spill_write_end(&writer, status);
         if (status == SDB_OK)
             s->runs[s->run_count++] = run;
@@ -202,7 +204,7 @@ sdb_status sdb__writes_next(struct write_walk *walk, uint8_t **out_ops, size_t *
 
     if (w->spill) {
         if (walk->block == w->spill->runs[0].count) return SDB_END;
-        TRY(sdb__spill_read_last(w->spill, walk->block++, &walk->bytes));
+        TRY(sdb__spill_read_last(w->spill, walk->block++, walk->omits_values, &walk->bytes));
         *out_ops = walk->bytes.data;
         *out_size = walk->bytes.size;
         return SDB_OK;

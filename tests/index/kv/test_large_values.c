@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_large_values.c: the cache of values that lie outside their page, and their space. */
+#include <sdb/txn.h>
 #include <stdio.h>
 
 #include "tests/index/kv/kv_fixture.h"
@@ -81,6 +82,36 @@ static uintptr_t expect_value(unsigned number, unsigned seed)
     return (uintptr_t)value.data;
 }
 
+static uint64_t bytes_read_for(unsigned number)
+{
+    const uint64_t before = kv_stats(db).bytes_read;
+
+    (void)expect_value(number, 0);
+    return kv_stats(db).bytes_read - before;
+}
+
+START_TEST(a_value_is_cached_at_its_second_read)
+{
+    put_values(1, 10, 0);
+    const uint64_t cached = kv_stats(db).cache_bytes;
+
+    for (unsigned i = 1; i <= 10; i++) ck_assert_uint_ge(bytes_read_for(i), SIZE);
+    ck_assert_uint_eq(kv_stats(db).cache_bytes, cached);
+    for (unsigned i = 1; i <= 10; i++) ck_assert_uint_ge(bytes_read_for(i), SIZE);
+    for (unsigned i = 1; i <= 10; i++) ck_assert_uint_eq(bytes_read_for(i), 0);
+}
+END_TEST
+
+START_TEST(scans_that_exceed_the_cache_evict_nothing)
+{
+    put_values(0, 200, 0);
+    (void)expect_value(0, 0);
+    (void)expect_value(0, 0);
+    for (unsigned i = 0; i < 600; i++) (void)expect_value(1 + i % 200, 0);
+    ck_assert_uint_eq(bytes_read_for(0), 0);
+}
+END_TEST
+
 START_TEST(readers_share_one_copy)
 {
     sdb_txn *txn;
@@ -88,6 +119,7 @@ START_TEST(readers_share_one_copy)
     sdb_slice key, value;
 
     put_values(1, 1, 0);
+    (void)expect_value(1, 0);
     txn = kv_begin(db, SDB_TXN_READ);
     OK(sdb_cursor_open(txn, keyspace, NULL, &cursor));
     OK(sdb_cursor_next(cursor, &key, &value));
@@ -101,8 +133,7 @@ START_TEST(a_replaced_value_leaves_the_cache)
 {
     for (unsigned seed = 0; seed < 4; seed++) {
         put_values(1, 2, seed);
-        (void)expect_value(1, seed);
-        (void)expect_value(2, seed);
+        for (unsigned i = 0; i < 4; i++) (void)expect_value(1 + i % 2, seed);
     }
 }
 END_TEST
@@ -113,6 +144,7 @@ START_TEST(a_borrowed_value_outlasts_replacement_and_eviction)
     sdb_txn *txn;
 
     put_values(1, 200, 0);
+    (void)expect_value(1, 0);
     txn = kv_begin(db, SDB_TXN_READ);
     OK(sdb_get(txn, keyspace, key_of(1), &value));
     put_values(1, 200, 7);
@@ -120,6 +152,7 @@ START_TEST(a_borrowed_value_outlasts_replacement_and_eviction)
         const sdb_stats stats = kv_stats(db);
 
         ck_assert_uint_le(stats.cache_bytes + stats.cache_other_bytes, options.cache_bytes);
+        (void)expect_value(i, 7);
         (void)expect_value(i, 7);
     }
     expect_filled(value, 1);
@@ -138,6 +171,7 @@ static void replace_first(void)
 START_TEST(a_value_replaced_while_it_is_read_is_not_cached)
 {
     put_values(1, 1, 0);
+    (void)expect_value(1, 0);
     before_large_allocation = replace_first;
     (void)expect_value(1, 0);
     ck_assert(!before_large_allocation);
@@ -158,7 +192,7 @@ START_TEST(a_cursor_keeps_its_snapshot_when_ids_are_reused)
         OK(sdb_cursor_next(cursor, &key, &value));
         expect_filled(value, i);
         put_values(1, 8, i);
-        for (unsigned k = 1; k <= 8; k++) (void)expect_value(k, i);
+        for (unsigned k = 0; k < 16; k++) (void)expect_value(1 + k % 8, i);
     }
     sdb_cursor_close(cursor);
     sdb_txn_abort(txn);
@@ -180,6 +214,57 @@ START_TEST(closing_gives_back_the_space_of_spills)
 }
 END_TEST
 
+/* With _i, the transaction also creates the keyspace, whose id the commit then has to replace. */
+START_TEST(spilled_values_are_written_once_beside_the_log)
+{
+    static uint8_t value[SIZE];
+    const uint64_t size = 500 * (uint64_t)SIZE;
+    const sdb_stats before = kv_stats(db);
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+    if (_i) OK(sdb_txn_keyspace_create(txn, "new", NULL, &keyspace));
+    for (unsigned i = 0; i < 500; i++) {
+        kv_fill(value, SIZE, i * 7 % 500);
+        MUST(sdb_put(txn, keyspace, key_of(i * 7 % 500), (sdb_slice){value, SIZE}));
+    }
+    OK(sdb_txn_commit(txn));
+    const sdb_stats after = kv_stats(db);
+
+    ck_assert_uint_lt(after.spilled_bytes, size + size / 16);
+    ck_assert_uint_lt(after.file_bytes, size + size / 8);
+    ck_assert_uint_lt(after.bytes_read - before.bytes_read, size + size / 8);
+    ck_assert_uint_lt(after.bytes_written - before.bytes_written, 2 * size + size / 4);
+    db = kv_lose_power(disk, &options, db);
+    keyspace = kv_keyspace(db, _i ? "new" : "k");
+    for (unsigned i = 0; i < 500; i++) (void)expect_value(i, 0);
+}
+END_TEST
+
+START_TEST(spilled_values_that_do_not_count_are_freed)
+{
+    static uint8_t value[SIZE];
+    const uint64_t used = kv_stats(db).used_bytes;
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+    uint64_t savepoint = 0;
+    sdb_slice found;
+
+    for (unsigned i = 0; i < 2000; i++) {
+        if (i == 1500) OK(sdb_savepoint_set(txn, &savepoint));
+        kv_fill(value, SIZE, i);
+        MUST(sdb_put(txn, keyspace, key_of(i % 100), (sdb_slice){value, SIZE}));
+    }
+    OK(sdb_savepoint_rollback(txn, savepoint));
+    for (unsigned i = 0; i < 100; i++) {
+        MUST(sdb_get(txn, keyspace, key_of(i), &found));
+        expect_filled(found, 1400 + i);
+    }
+    if (_i) OK(sdb_txn_commit(txn));
+    else sdb_txn_abort(txn);
+    ck_assert_uint_le(kv_stats(db).used_bytes, used + (_i ? 105 * (uint64_t)SIZE : 0));
+    for (unsigned i = 0; _i && i < 100; i++) (void)expect_value(i, 1400);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("large_values");
@@ -187,12 +272,16 @@ int main(void)
 
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_set_timeout(cases, 60);
+    tcase_add_test(cases, a_value_is_cached_at_its_second_read);
+    tcase_add_test(cases, scans_that_exceed_the_cache_evict_nothing);
     tcase_add_test(cases, readers_share_one_copy);
     tcase_add_test(cases, a_replaced_value_leaves_the_cache);
     tcase_add_test(cases, a_borrowed_value_outlasts_replacement_and_eviction);
     tcase_add_test(cases, a_value_replaced_while_it_is_read_is_not_cached);
     tcase_add_test(cases, a_cursor_keeps_its_snapshot_when_ids_are_reused);
     tcase_add_test(cases, closing_gives_back_the_space_of_spills);
+    tcase_add_loop_test(cases, spilled_values_are_written_once_beside_the_log, 0, 2);
+    tcase_add_loop_test(cases, spilled_values_that_do_not_count_are_freed, 0, 2);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
