@@ -16,6 +16,9 @@
 #include "engine/base/invariant.h"
 #include "engine/base/status.h"
 #include "engine/pager/pool.h"
+#include "engine/platform/tunable.h"
+
+#define DEFERRED_CHUNKS_MIN ((uint64_t)TUNABLE("deferred_map_chunks", 2, 1)) /* one is needed */
 
 static struct map_entry decode_entry(const uint8_t *entries, uint64_t index)
 {
@@ -105,8 +108,8 @@ static bool may_defer_map(const struct pager *p)
 {
     const struct superblock *s = &p->superblock;
 
-    return p->options.defers_map && s->chunks > 1 && !s->kept_count && !s->is_erased &&
-           p->map.has_seals == ((s->features & FEATURE_ENCRYPTED) != 0);
+    return p->options.defers_map && s->chunks >= DEFERRED_CHUNKS_MIN && !s->kept_count &&
+           !s->is_erased && p->map.has_seals == !!(s->features & FEATURE_ENCRYPTED);
 }
 
 sdb_status sdb__partial_map_open(struct pager *p, struct io_queue *queue)

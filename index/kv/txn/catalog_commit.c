@@ -6,7 +6,7 @@
  * recovery, change streams and archive followers read it like any other. The requests may come from
  * another process, and are validated here.
  *
- * Costs: one copy of the write set, but for spilled large values, before commit_lock is taken.
+ * Costs: two passes over the write set, before commit_lock is taken.
  */
 #include <sdb/txn.h>
 #include <stdio.h>
@@ -20,7 +20,7 @@
 #include "index/kv/core/two_phase.h"
 #include "index/kv/txn/commit.h"
 #include "index/kv/txn/txn.h"
-#include "index/kv/writeset/spill_rename.h"
+#include "index/kv/writeset/writeset_rename.h"
 
 sdb_status sdb__catalog_allow_name(sdb_db *db, const char *name)
 {
@@ -117,55 +117,14 @@ static sdb_status add_create_ops(struct catalog_translation *t, struct catalog_r
 }
 
 /* Replaces the provisional id of an operation. SDB_END: the operation is not committed. */
-static sdb_status translate_id(const struct catalog_translation *t, enum op_code code,
-                               uint32_t *keyspace)
+static sdb_status translate_id(void *translation, enum op_code code, uint32_t *keyspace)
 {
-    const struct catalog_request *request = find_request(t, *keyspace);
+    const struct catalog_request *request = find_request(translation, *keyspace);
 
     if (*keyspace == CATALOG_REQUESTS || (request && request->is_dropped)) return SDB_END;
     if (!id_is_provisional(*keyspace)) return SDB_OK;
     if (!request || code == OP_MERGE) return fail_malformed_request();
     *keyspace = request->real_id;
-    return SDB_OK;
-}
-
-static sdb_status translate_op(void *context, const struct kv_op *op)
-{
-    struct catalog_translation *t = context;
-    struct kv_op real = *op;
-    const sdb_status status = op->superseded ? SDB_END : translate_id(t, op->code, &real.keyspace);
-
-    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
-    if (op->code == OP_DELRANGE)
-        return sdb__writes_add_range(&t->data, real.keyspace, op->key, op_upper(op));
-    return sdb__writes_add_timed(&t->data, &real,
-                                 !sdb__op_is_inline(sdb__pager_page_size(t->db->pager), op));
-}
-
-static sdb_status translate_spilled_id(void *context, enum op_code code, uint32_t *keyspace)
-{
-    struct catalog_translation *t = context;
-
-    TRY(translate_id(t, code, keyspace));
-    t->data.id_ones |= *keyspace;
-    t->data.id_zeros |= ~*keyspace;
-    t->data.range_ops += code == OP_DELRANGE;
-    if (code == OP_DELRANGE) t->data.range_keyspaces |= keyspace_bit(*keyspace);
-    return SDB_OK;
-}
-
-/* A settled spill needs no new sort, and t->data takes it over. */
-static sdb_status translate_spill(struct catalog_translation *t, struct write_set *writes)
-{
-    struct spill_writer totals;
-
-    TRY(sdb__spill_rename(writes->spill, translate_spilled_id, t, &totals));
-    t->data.spill = writes->spill;
-    writes->spill = NULL;
-    t->data.count = t->data.spilled = totals.ops;
-    t->data.bytes = totals.bytes;
-    t->data.large = totals.large;
-    t->data.merges = totals.merges;
     return SDB_OK;
 }
 
@@ -180,9 +139,7 @@ static sdb_status translate_writes(struct catalog_translation *t, struct write_s
             TRY(sdb__writes_add(catalog, OP_DROP, t->requests[i].id, none, none, false));
     for (size_t i = 0; i < t->count; i++)
         if (!t->requests[i].is_dropped) TRY(add_create_ops(t, &t->requests[i], catalog));
-    if (writes->spill) return translate_spill(t, writes);
-    TRY(sdb__commit_each_op(writes, translate_op, t));
-    return sdb__writes_settle(&t->data);
+    return sdb__writes_rename(writes, &t->data, translate_id, t);
 }
 
 sdb_status sdb__catalog_translate(sdb_db *db, struct write_set *writes, struct write_set *catalog)
