@@ -19,7 +19,7 @@
 enum { RANGES_MAX = 4, RANGE_BYTES_MAX = 16384 };
 enum { FIRST_BUCKETS = 16 };
 enum { SECOND_READ_BYTES_MIN = 4096 }; /* a smaller extent is cached at its first read */
-enum { PERIODS_PER_BUDGET = 4 };
+enum { PERIODS_PER_BUDGET = 4, CREDIT_PER_REREAD = 4 };
 
 static struct extent_shard *shard_of(struct pager *p, uint64_t id)
 {
@@ -227,12 +227,30 @@ static bool was_read_recently(struct pager *p, const struct cached_extent *entry
     return then && (now + UINT8_MAX - then) % UINT8_MAX <= PERIODS_PER_BUDGET;
 }
 
+/*
+ * A second read from the file suggests that other values will be read again too. So it earns credit
+ * for a few first reads, which are then cached at once. A race only misjudges one value.
+ */
+static bool is_likely_reread(struct pager *p, const struct cached_extent *entry)
+{
+    const uint64_t credit = p->extents.credit_bytes;
+
+    if (was_read_recently(p, entry)) {
+        if (credit < p->extents.entry_bytes_max)
+            p->extents.credit_bytes = credit + (uint64_t)CREDIT_PER_REREAD * entry->size;
+        return true;
+    }
+    if (credit < entry->size) return false;
+    p->extents.credit_bytes = credit - entry->size;
+    return true;
+}
+
 static bool is_admitted(struct pager *p, const struct cached_extent *entry)
 {
     if (entry->size > (entry->is_whole ? p->extents.entry_bytes_max : RANGE_BYTES_MAX))
         return false;
     return (!entry->is_whole || entry->size < SECOND_READ_BYTES_MIN ||
-            was_read_recently(p, entry)) && !sdb__pager_extents_are_uncached();
+            is_likely_reread(p, entry)) && !sdb__pager_extents_are_uncached();
 }
 
 sdb_status sdb__extent_cache_load(struct pager *p, uint64_t id, const struct extent *extent,

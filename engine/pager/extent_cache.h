@@ -7,7 +7,8 @@
  * A whole extent was verified when it was read; a range was not, except by decryption.
  *
  * A whole extent of 4 KiB or more is cached at its second read. Many are read only once, and
- * faulting in new memory for them costs more than reading them.
+ * faulting in new memory for them costs more than reading them. While second reads are common, some
+ * first reads are cached too.
  *
  * Entries share the cache's budget with the pages (budget.c). Any thread may call.
  */
@@ -74,6 +75,7 @@ struct extent_cache {
     struct extent_shard shards[EXTENT_SHARDS];
     _Atomic uint64_t bytes; /* of the entries that can be found */
     _Atomic uint64_t stamp;
+    _Atomic uint64_t credit_bytes; /* that may be cached at their first read */
     _Atomic uint64_t missed_bytes; /* the clock of read_periods */
     _Atomic uint64_t entry_bytes_max; /* set with the budget */
     unsigned hand;                    /* the shard to sweep next; under pool_lock */

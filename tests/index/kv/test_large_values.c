@@ -102,6 +102,19 @@ START_TEST(a_value_is_cached_at_its_second_read)
 }
 END_TEST
 
+START_TEST(second_reads_let_a_few_first_ones_be_cached)
+{
+    unsigned cached = 0;
+
+    put_values(0, 10, 0);
+    (void)expect_value(0, 0);
+    (void)expect_value(0, 0);
+    for (unsigned i = 1; i <= 10; i++) (void)expect_value(i, 0);
+    for (unsigned i = 1; i <= 10; i++) cached += bytes_read_for(i) == 0;
+    ck_assert_uint_eq(cached, 4);
+}
+END_TEST
+
 START_TEST(scans_that_exceed_the_cache_evict_nothing)
 {
     put_values(0, 200, 0);
@@ -273,6 +286,7 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_set_timeout(cases, 60);
     tcase_add_test(cases, a_value_is_cached_at_its_second_read);
+    tcase_add_test(cases, second_reads_let_a_few_first_ones_be_cached);
     tcase_add_test(cases, scans_that_exceed_the_cache_evict_nothing);
     tcase_add_test(cases, readers_share_one_copy);
     tcase_add_test(cases, a_replaced_value_leaves_the_cache);
