@@ -157,7 +157,9 @@ static sdb_status fill_new(struct wal *wal, struct wal_segment *segment, uint64_
         return finish(wal, segment);
     }
     TRY(finish(wal, segment));
-    return atomic_load(&wal->storing) ? write_zeros(wal, segment, 0, segment->file_bytes) : SDB_OK;
+    if (!atomic_load(&wal->storing)) return SDB_OK;
+    /* A large body is written, not stored, even after small ones. */
+    return write_zeros(wal, segment, coming > WAL_STORE_MOST ? coming : 0, segment->file_bytes);
 }
 
 /*
