@@ -360,15 +360,21 @@ static void waste_cell(struct node n, unsigned i)
         put_u32(n.data + 8, get_u32(n.data + 8) + (uint32_t)size);
 }
 
+void sdb__node_remove_slots(struct node n, unsigned from, unsigned to)
+{
+    const unsigned count = node_count(n);
+    uint8_t *slots = n.data + NODE_HEADER;
+
+    assert(from < to && to <= count);
+    for (unsigned i = from; i < to; i++) waste_cell(n, i);
+    memmove(slots + (size_t)from * NODE_SLOT, slots + (size_t)to * NODE_SLOT,
+            (size_t)(count - to) * NODE_SLOT);
+    put_u16(n.data + 2, (uint16_t)(count - (to - from)));
+}
+
 void sdb__node_remove(struct node n, unsigned i)
 {
-    unsigned count = node_count(n);
-    uint8_t *slot = n.data + NODE_HEADER + (size_t)i * NODE_SLOT;
-
-    assert(i < count);
-    waste_cell(n, i);
-    memmove(slot, slot + NODE_SLOT, (size_t)(count - i - 1) * NODE_SLOT);
-    put_u16(n.data + 2, (uint16_t)(count - 1));
+    sdb__node_remove_slots(n, i, i + 1);
 }
 
 /* Changes the size of a leaf cell's payload by moving the cells below it, which leaves no hole. */

@@ -130,8 +130,10 @@ static inline uint64_t node_word(struct bytes from)
         memcpy(&v, from.data, 8);
         return be64toh(v);
     }
-    for (size_t i = 0; i < from.size; i++) v |= (uint64_t)from.data[i] << (56 - 8 * i);
-    return v;
+    if (from.size >= 4) /* two halves, which may overlap */
+        v = (uint64_t)node_head((struct bytes){from.data + from.size - 4, 4})
+            << (64 - 8 * from.size);
+    return v | (uint64_t)node_head(from) << 32;
 }
 
 /* The same behind the first `skip` bytes. */
@@ -243,6 +245,8 @@ size_t sdb__node_used(struct node n);
 void sdb__node_insert(struct node n, unsigned i, struct bytes key, enum node_kind kind,
                       struct bytes payload);
 void sdb__node_remove(struct node n, unsigned i);
+/* Removes the slots from `from` to before `to`. */
+void sdb__node_remove_slots(struct node n, unsigned from, unsigned to);
 /*
  * Replaces a leaf cell's payload; there must be room for the new cell beside the old one's absence.
  */

@@ -17,6 +17,7 @@
 #include "engine/pager/dirty_extents.h"
 #include "index/btree/btree_append.h"
 #include "index/btree/btree_buffered.h"
+#include "index/btree/btree_edit.h"
 #include "index/btree/btree_prefetch.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
@@ -364,6 +365,33 @@ static sdb_status append_puts(sdb_db *db, uint32_t id, const uint8_t **from, con
 }
 
 /*
+ * After a change that needed no version, applies the plain puts and deletes that follow it in the
+ * same leaf. Returns the first operation that was not applied.
+ */
+static __attribute__((noinline)) const uint8_t *
+edit_leaf(sdb_db *db, uint32_t id, const uint8_t *at, const uint8_t *end, struct btree_run *run)
+{
+    const sdb_keyspace *keyspace = sdb__keyspace_by_id(db, id);
+    struct btree_editor editor;
+
+    if (keyspace->lsm || run->tree != &keyspace->tree ||
+        atomic_load_explicit(&db->erasure.is_on, memory_order_relaxed))
+        return at;
+    sdb__btree_edit_begin(run, &editor);
+    for (size_t step; at < end && op_replaces((enum op_code)*at); at += step) {
+        struct kv_op op;
+
+        step = sdb__op_read(at, end, &op);
+        if (!step || op.keyspace != id ||
+            !(op.code == OP_PUT ? sdb__btree_edit_put(&editor, op.key, op.value)
+                                : sdb__btree_edit_del(&editor, op.key)))
+            break;
+    }
+    sdb__btree_edit_end(&editor, run);
+    return at;
+}
+
+/*
  * Applies puts and deletes on a tree in prefetched groups, while most of them change the leaf.
  * Advances *at to the first operation that was not applied.
  */
@@ -426,7 +454,12 @@ sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size, uint64_t 
         jumps = run->leaf.id == leaf ? 0 : jumps + 1;
         leaf = run->leaf.id;
         if (op.code == OP_PUT && !keep && node_is_last((struct node){run->leaf.data, 0})) {
+            const uint8_t *first = at;
+
             TRY(append_puts(db, op.keyspace, &at, end, run));
+            if (at == first && !jumps && run->tree) at = edit_leaf(db, op.keyspace, at, end, run);
+        } else if (!jumps && !keep) {
+            at = edit_leaf(db, op.keyspace, at, end, run);
         } else if (jumps >= 2) {
             jumps = 0;
             if (!atomic_load_explicit(&db->looking, memory_order_relaxed) &&
