@@ -24,7 +24,8 @@
 #include "index/kv/read/scan_step.h"
 
 enum { SPARE_VALUE_MOST = 65536 };
-enum { GAP_STEPS_MIN = 8 }; /* dead entries and jumps that make a run worth recording */
+/* Dead entries and jumps that make a run worth recording. After a spill, each is a search. */
+enum { GAP_STEPS_MIN = 8, GAP_SPILLED_STEPS_MIN = 3 };
 
 static const sdb_allocator *allocator_of(const sdb_cursor *c)
 {
@@ -355,22 +356,36 @@ static sdb_status merge_sources(sdb_cursor *c, const struct bytes *from, bool be
 }
 
 /*
+ * Records the dead entries that a move has passed, if they were costly. The gap of a forward seek
+ * begins at the key `sought`, so that the same seek later starts at the gap's end.
+ */
+static void record_gap(sdb_cursor *c, const struct bytes *sought)
+{
+    struct write_set *writes = &c->txn->writes;
+    struct gap gap = dead_run_gap(&c->run);
+
+    if (c->run.steps < (writes->spill ? GAP_SPILLED_STEPS_MIN : GAP_STEPS_MIN)) return;
+    if (sought) gap.lower = *sought;
+    sdb__gaps_add(&writes->gaps, allocator_of(c), c->keyspace->tree.id, gap);
+}
+
+/*
  * The scan has moved beyond `from`; now the nearer of its entry and the write set's counts.
  * `behind`: strictly beyond from. from NULL (backward only): the end of the keyspace.
  */
 static sdb_status settle(sdb_cursor *c, const struct bytes *from, bool behind, sdb_slice *out_key,
                          sdb_slice *out_value)
 {
-    sdb_status status;
+    sdb_status status = SDB_OK;
 
     if (!cursor_has_own(c))
         return c->scan_status == SDB_OK ? arrive(c, NULL, out_key, out_value) : end_of(c);
     c->run.steps = 0;
-    status = merge_sources(c, from, behind, out_key, out_value);
+    if (!behind && sdb__gaps_find(c->txn->writes.gaps, c->keyspace->tree.id, *from))
+        status = pass_dead(c, *from);
+    if (status == SDB_OK) status = merge_sources(c, from, behind, out_key, out_value);
     if (status == SDB_END) c->where = c->direction > 0 ? BEHIND_LAST : BEFORE_FIRST;
-    if (status >= SDB_OK && c->run.steps >= GAP_STEPS_MIN)
-        sdb__gaps_add(&c->txn->writes.gaps, allocator_of(c), c->keyspace->tree.id,
-                      dead_run_gap(&c->run));
+    if (status >= SDB_OK) record_gap(c, behind ? NULL : from);
     return status;
 }
 
