@@ -13,6 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/txn_owner.h"
+#include "index/kv/writeset/forgetting.h"
 #include "sql-lite-frontend/method/instance.h"
 
 /* How many savepoints are open, those of statements included. */
@@ -110,6 +111,7 @@ static sdb_status join_txn(struct opened *o, sdb_txn *txn)
     TRY(notify(o, TXN_BEGIN, 0));
     o->instance.txn = txn;
     sql->methods.writers++;
+    sdb__txn_keep_deletions(txn); /* a method relies on the conflicts of deleted rows */
     return savepoints ? notify(o, TXN_SAVEPOINT, savepoints - 1) : SDB_OK;
 }
 

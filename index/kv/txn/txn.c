@@ -175,6 +175,8 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     txn->must_abort = false;
     txn->writes.indexed = !(flags & SDB_TXN_BATCH);
     txn->writes.keeps_unread = flags && legacy_has(db->legacy, LEGACY_CHANGE_STREAMS);
+    txn->writes.forgetting =
+        (struct forgetting){.txn = can_conflict(flags) && !txn->writes.keeps_unread ? txn : NULL};
     begin_reads(txn);
     if (db->host && flags && txn->has_snapshot) sdb__host_publish_writer(txn);
     status = db->guest ? sdb__guest_begin(txn, like) : SDB_OK;

@@ -12,7 +12,7 @@
  * Invariants: I1 runs are in the order of their numbers, and do not overlap in them. I2 `pieces` is
  *   what `ranges` come to: disjoint, each with the number of the newest range that it is part of.
  *   I3 blocks belong to one run; nothing else refers to them.
- * Costs: in memory some 100 bytes for every 32 KiB spilled, one block a run, and deleted ranges
+ * Costs: in memory some 100 bytes for every 32 KiB spilled, 1 to 4 blocks a run, and deleted ranges
  *   whole; of runs that were not merged yet or are searched, a byte and a half for each operation,
  *   and 1 %. In the file: each operation is written once for each time its run is merged,
  *   log16(size / limit) + 1 times in all, or more if searches pay for it (spill_merge.c).
@@ -85,15 +85,21 @@ void sdb__spill_drop_blocks(struct spill *s, struct spill_run *run, size_t end)
     }
 }
 
+static void free_loaded(const struct spill *s, struct loaded_block *block)
+{
+    sdb__mem_free(s->allocator, block->starts);
+    sdb__buffer_done(s->allocator, &block->bytes);
+}
+
 void sdb__spill_run_done(struct spill *s, struct spill_run *run)
 {
     sdb__spill_drop_blocks(s, run, run->count);
     sdb__spill_release_values(s, run);
     sdb__mem_free(s->allocator, run->blocks);
     sdb__mem_free(s->allocator, run->keys);
-    sdb__mem_free(s->allocator, run->starts);
     sdb__arena_done(&run->fences);
-    sdb__buffer_done(s->allocator, &run->bytes);
+    free_loaded(s, &run->loaded);
+    for (size_t i = 0; i < SPILL_PARKED; i++) free_loaded(s, &run->parked[i]);
     *run = (struct spill_run){0};
 }
 

@@ -32,6 +32,7 @@
 
 #include "engine/base/mem.h"
 #include "engine/pager/pager.h"
+#include "index/kv/writeset/forgetting.h"
 #include "index/kv/writeset/ops.h"
 #include "index/kv/writeset/write_bounds.h"
 #include "index/lsm/node_filter.h"
@@ -52,6 +53,17 @@ struct spill_place {
     size_t block, op;
 };
 
+/* A block in memory. */
+struct loaded_block {
+    size_t number;    /* + 1; 0: none */
+    struct buffer bytes;
+    uint32_t *starts; /* of its operations */
+    size_t ops, starts_capacity;
+    size_t near;      /* the operation that a search has found last */
+};
+
+enum { SPILL_PARKED = 3 };
+
 struct spill_run {
     struct spill_block *blocks;
     size_t count, capacity;
@@ -63,12 +75,9 @@ struct spill_run {
     uint32_t *values;    /* the numbers that its references have */
     size_t value_count, value_capacity;
     uint64_t read_bytes; /* by searches; a merge passes on those of its oldest run */
-    /* the block that was read last */
-    size_t loaded;      /* its number + 1; 0: none */
-    struct buffer bytes;
-    uint32_t *starts;   /* of its operations */
-    size_t ops, starts_capacity;
-    size_t near;        /* the operation that a search has found last */
+    struct loaded_block loaded; /* the one that was used last */
+    /* Those before it, newest first: searches alternate between a table and its indexes. */
+    struct loaded_block parked[SPILL_PARKED];
     /* the last long span of operations that a seek has passed because they do not count */
     struct spill_place dead_first, dead_last;
     bool has_dead;
@@ -225,30 +234,33 @@ void sdb__spill_heap_done(struct spill_heap *h);
 
 /* ---- spill_merge.c: many runs into one ---------------------------------------------------- */
 
-/* The savepoints of a transaction, as ascending sequence numbers for sdb__spill_forget. */
-struct spill_savepoints {
-    const uint64_t *seqs;
-    size_t count;
+/* What a transaction still needs of its operations. */
+struct spill_needs {
+    const uint64_t *savepoints; /* ascending sequence numbers for sdb__spill_forget */
+    size_t savepoint_count;
+    struct forgetting *forgetting;
 };
 
 /*
  * Merges runs where there are too many. A replaced operation is kept if a savepoint lies between it
- * and its replacement, or if `savepoints` is NULL.
+ * and its replacement, or if `needs` is NULL.
  */
-SDB_MUST_USE sdb_status sdb__spill_compact(struct spill *s,
-                                           const struct spill_savepoints *savepoints);
+SDB_MUST_USE sdb_status sdb__spill_compact(struct spill *s, const struct spill_needs *needs);
 /* Merges all into one run, in which keys are found quickly; it will have `count` operations. */
 SDB_MUST_USE sdb_status sdb__spill_unite(struct spill *s, size_t count);
 /* Writes the newest run anew without what was forgotten. On failure it is as it was. */
 SDB_MUST_USE sdb_status sdb__spill_shrink(struct spill *s);
 /* Merges all into the run for the log, which takes their space; *out_totals has what is in it. */
-SDB_MUST_USE sdb_status sdb__spill_finish(struct spill *s, struct spill_writer *out_totals);
+SDB_MUST_USE sdb_status sdb__spill_finish(struct spill *s, struct forgetting *forgetting,
+                                         struct spill_writer *out_totals);
 
 /* ---- spill_find.c: looking into it -------------------------------------------------------- */
 
 /* The newest operation on a key that counts; SDB_END: none. Borrowed until the next call. */
 SDB_MUST_USE sdb_status sdb__spill_find(struct spill *s, uint32_t keyspace, struct bytes key,
                                         struct kv_op *out_op);
+/* False if the oldest `run_count` runs certainly have no operation on a key. */
+bool sdb__spill_may_hold(struct spill *s, size_t run_count, uint32_t keyspace, struct bytes key);
 /* What counts of a key, encoded one after the other: the last put or del, then merges. */
 SDB_MUST_USE sdb_status sdb__spill_chain(struct spill *s, uint32_t keyspace, struct bytes key,
                                          struct buffer *out_ops);

@@ -7,13 +7,14 @@
  * Invariants: I1 what is given is copied out of the runs: it stays until the next call.
  * Costs: a block of each run that holds the key's place; if it is the one that was read last, or
  *   the run's filter says that the key is not there, nothing is read. Each run remembers one long
- *   span of operations that were rolled back, so repeated seeks do not pass it again.
+ *   span of operations that were rolled back or hidden, so repeated seeks do not pass it again.
  * Not here: what has not been spilled yet (writeset.c).
  */
 #include "index/kv/writeset/spill.h"
 
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/writeset/spill_values.h"
 
@@ -77,6 +78,32 @@ sdb_status sdb__spill_find(struct spill *s, uint32_t keyspace, struct bytes key,
     return SDB_END;
 }
 
+/* SDB_END if a run has no operation on a key. A rollback may uncover one that a range hides. */
+static sdb_status find_any(struct spill *s, struct spill_run *run, uint32_t keyspace,
+                           struct bytes key)
+{
+    struct spill_place place;
+    struct spill_entry entry;
+
+    TRY(sdb__spill_place(s, run, keyspace, key, &place));
+    TRY(sdb__spill_at(s, run, &place, &entry));
+    return is_on(&entry, keyspace, key) ? SDB_OK : SDB_END;
+}
+
+bool sdb__spill_may_hold(struct spill *s, size_t run_count, uint32_t keyspace, struct bytes key)
+{
+    const uint64_t hash = spill_hash(keyspace, key);
+    sdb_status status = SDB_END;
+
+    if (!spill_may_have(s, keyspace) || MUTANT(forgetting_ignores_runs)) return false;
+    for (struct spill_run *run = s->runs; run < s->runs + run_count && status == SDB_END; run++) {
+        if (run->keys && !sdb__live_ask(run->keys, hash)) continue;
+        ASIDE(status = find_any(s, run, keyspace, key));
+        sdb__spill_rest(s, run);
+    }
+    return status != SDB_END;
+}
+
 sdb_status sdb__spill_chain(struct spill *s, uint32_t keyspace, struct bytes key,
                             struct buffer *out_ops)
 {
@@ -125,8 +152,11 @@ static bool is_before(struct spill_place a, struct spill_place b)
     return a.block != b.block ? a.block < b.block : a.op < b.op;
 }
 
-/* Adds the operation at *place to a span, and moves to the far end of the run's own span. */
-static void pass_dead(struct spill_run *run, struct dead_span *span, struct spill_place *place,
+/*
+ * Adds the operation at *place to a span. If it is in the run's own span, moves to the far end of
+ * that, and returns true.
+ */
+static bool pass_dead(struct spill_run *run, struct dead_span *span, struct spill_place *place,
                       bool forward)
 {
     bool is_known = run->has_dead && !is_before(*place, run->dead_first) &&
@@ -140,10 +170,11 @@ static void pass_dead(struct spill_run *run, struct dead_span *span, struct spil
         *place = forward ? span->last : span->first;
         span->steps += DEAD_SPAN_MIN;
     }
-    if (span->steps < DEAD_SPAN_MIN) return;
+    if (span->steps < DEAD_SPAN_MIN) return false;
     run->dead_first = span->first;
     run->dead_last = span->last;
     run->has_dead = true;
+    return is_known;
 }
 
 /* Moves on to the first operation of a run that counts, beyond `key` if `behind`. */
@@ -165,12 +196,10 @@ static sdb_status first_in(struct spill *s, struct spill_run *run, uint32_t keys
         if (sdb__spill_counts(s, out_entry)) return SDB_OK;
         hides = hides_all(s, run, out_entry);
         if (hides && !hides->has_upper) return SDB_END;
-        if (hides) {
+        if (!pass_dead(run, &span, &place, true) && hides)
             TRY(sdb__spill_place(s, run, keyspace, hides->upper, &place));
-        } else {
-            pass_dead(run, &span, &place, true);
+        else
             place.op++;
-        }
     }
 }
 
@@ -190,10 +219,8 @@ static sdb_status last_in(struct spill *s, struct spill_run *run, uint32_t keysp
         if (out_entry->op.keyspace != keyspace) return SDB_END;
         if (sdb__spill_counts(s, out_entry)) return SDB_OK;
         hides = hides_all(s, run, out_entry);
-        if (hides)
+        if (!pass_dead(run, &span, &place, false) && hides)
             TRY(sdb__spill_place(s, run, keyspace, hides->lower, &place));
-        else
-            pass_dead(run, &span, &place, false);
     }
 }
 

@@ -7,7 +7,7 @@
  *   HELD_MOST the older ones go: then a merge is tried that no longer counts.)
  * Invariants: I1 operations leave in the order of keyspace, key, number. I2 what is left out can
  *   never count again: it is forgotten; or it is hidden, and there is no savepoint; or it is
- *   replaced, and no savepoint lies in between.
+ *   replaced, and no savepoint lies in between; or it deletes a created key (forgetting.h).
  * Costs: one block of each run in memory; each operation is copied twice. Not here: blocks.
  *
  * A seek reads a block of every run. So the newest runs are also merged as soon as searches have
@@ -34,11 +34,14 @@ struct held_op {
 
 struct merging {
     struct spill *s;
-    const struct spill_savepoints *savepoints; /* NULL: replaced operations are kept */
+    const struct spill_needs *needs; /* NULL: replaced operations are kept */
+    size_t older_runs;               /* that are not merged */
     struct spill_heap heap;
     struct buffer held; /* operations on one key, one behind the other */
     struct held_op *ops;
     size_t op_count, op_capacity;
+    bool is_created;    /* they began with a put or merge, and none on the key has been written */
+    bool follows_large; /* the last operation was written without being held */
     struct spill_writer writer;
 };
 
@@ -56,8 +59,18 @@ static void drop_held(struct merging *m)
     m->op_count = 0;
 }
 
+static bool forgets_held(const struct merging *m)
+{
+    if (!m->is_created || m->op_count != 1 || !m->needs || !m->needs->forgetting->txn) return false;
+    const struct kv_op op = held_entry(m, 0).op;
+
+    return op.code == OP_DEL && !sdb__spill_may_hold(m->s, m->older_runs, op.keyspace, op.key) &&
+           sdb__may_forget(m->needs->forgetting, op.keyspace, op.key);
+}
+
 static sdb_status let_go(struct merging *m)
 {
+    if (forgets_held(m)) drop_held(m);
     for (size_t i = 0; i < m->op_count; i++) {
         const struct spill_entry entry = held_entry(m, i);
 
@@ -89,20 +102,20 @@ static bool holds_key(const struct merging *m, const struct kv_op *op)
 }
 
 /* Whether a rollback may forget the operation numbered `newer`, and leave `older`. */
-static bool may_revive(const struct spill_savepoints *savepoints, uint64_t older, uint64_t newer)
+static bool may_revive(const struct spill_needs *needs, uint64_t older, uint64_t newer)
 {
     size_t low = 0, high;
 
-    if (!savepoints) return true;
-    for (high = savepoints->count; low < high;) {
+    if (!needs) return true;
+    for (high = needs->savepoint_count; low < high;) {
         const size_t middle = (low + high) / 2;
 
-        if (savepoints->seqs[middle] <= older)
+        if (needs->savepoints[middle] <= older)
             low = middle + 1;
         else
             high = middle;
     }
-    return low < savepoints->count && savepoints->seqs[low] <= newer &&
+    return low < needs->savepoint_count && needs->savepoints[low] <= newer &&
            !MUTANT(spill_merge_ignores_savepoints);
 }
 
@@ -110,16 +123,22 @@ static bool may_revive(const struct spill_savepoints *savepoints, uint64_t older
 static sdb_status take(struct merging *m)
 {
     const struct spill_entry *entry = &m->heap.sources[0].entry;
-    bool counts = !m->savepoints || m->savepoints->count
-                      ? !sdb__spill_is_forgotten(m->s, entry->seq) : sdb__spill_counts(m->s, entry);
-    bool same = holds_key(m, &entry->op) && !may_revive(m->savepoints, m->ops[0].seq, entry->seq);
+    const bool counts = !m->needs || m->needs->savepoint_count
+                            ? !sdb__spill_is_forgotten(m->s, entry->seq)
+                            : sdb__spill_counts(m->s, entry);
+    const bool has_older = holds_key(m, &entry->op);
+    const bool same = has_older && !may_revive(m->needs, m->ops[0].seq, entry->seq);
 
     if (!counts) return SDB_OK;
     if (same && MUTANT(older_spilled_operation_wins)) return SDB_OK;
     if (same && op_replaces(entry->op.code)) drop_held(m);
-    if (!same || m->held.size > HELD_MOST) TRY(let_go(m));
+    if (!same || m->held.size > HELD_MOST) {
+        TRY(let_go(m));
+        m->is_created = entry->op.code != OP_DEL && !has_older && !m->follows_large;
+    }
     TRY(sdb__spill_heap_read(&m->heap, &entry));
-    if (entry->size <= SPILL_LAST || !op_replaces(entry->op.code)) return hold(m, entry);
+    m->follows_large = entry->size > SPILL_LAST && op_replaces(entry->op.code);
+    if (!m->follows_large) return hold(m, entry);
     TRY(let_go(m)); /* too large to be copied; first what came before, while there are savepoints */
     return sdb__spill_write(&m->writer, entry);
 }
@@ -134,6 +153,7 @@ static sdb_status merge(struct merging *m, size_t count, struct spill_run *out)
         out->first_seq = s->runs[s->run_count - count].first_seq;
         out->end_seq = s->runs[s->run_count - 1].end_seq;
     }
+    m->older_runs = s->run_count - count;
     status = sdb__spill_heap_open(&m->heap, s, s->runs + s->run_count - count, count);
     while (status == SDB_OK && m->heap.count) {
         if (m->writer.bare)
@@ -142,6 +162,7 @@ static sdb_status merge(struct merging *m, size_t count, struct spill_run *out)
         if (status == SDB_OK) status = sdb__spill_heap_next(&m->heap);
     }
     if (status == SDB_OK) status = let_go(m);
+    if (m->needs) sdb__forgetting_end_pass(m->needs->forgetting);
     status = sdb__spill_write_end(&m->writer, status);
     sdb__spill_heap_done(&m->heap);
     sdb__buffer_done(s->allocator, &m->held);
@@ -158,10 +179,10 @@ static void replace(struct spill *s, size_t count, const struct spill_run *run)
 }
 
 /* Has one run be in the place of the newest `count`. `finds`: keys will be looked for in it. */
-static sdb_status merge_newest(struct spill *s, size_t count,
-                               const struct spill_savepoints *savepoints, size_t finds)
+static sdb_status merge_newest(struct spill *s, size_t count, const struct spill_needs *needs,
+                               size_t finds)
 {
-    struct merging m = {.s = s, .savepoints = savepoints};
+    struct merging m = {.s = s, .needs = needs};
     const uint64_t read_bytes = s->runs[s->run_count - count].read_bytes;
     const unsigned level = s->runs[s->run_count - count].level;
     struct spill_run run;
@@ -193,7 +214,7 @@ static size_t count_to_merge(const struct spill *s)
     return alike >= SPILL_FAN && alike > searched ? alike : searched;
 }
 
-sdb_status sdb__spill_compact(struct spill *s, const struct spill_savepoints *savepoints)
+sdb_status sdb__spill_compact(struct spill *s, const struct spill_needs *needs)
 {
     for (size_t count; (count = count_to_merge(s)) != 0;) {
         size_t finds = 0;
@@ -201,7 +222,7 @@ sdb_status sdb__spill_compact(struct spill *s, const struct spill_savepoints *sa
         assert(count > 1);
         for (size_t i = s->run_count - count; s->is_searched && i < s->run_count; i++)
             finds += (size_t)s->runs[i].op_count;
-        TRY(merge_newest(s, count, savepoints, finds));
+        TRY(merge_newest(s, count, needs, finds));
     }
     return SDB_OK;
 }
@@ -251,9 +272,10 @@ static sdb_status write_ranges(struct merging *m)
     return status;
 }
 
-sdb_status sdb__spill_finish(struct spill *s, struct spill_writer *out_totals)
+sdb_status sdb__spill_finish(struct spill *s, struct forgetting *forgetting,
+                             struct spill_writer *out_totals)
 {
-    struct merging m = {.s = s, .savepoints = &(struct spill_savepoints){NULL, 0}};
+    struct merging m = {.s = s, .needs = &(struct spill_needs){.forgetting = forgetting}};
     struct spill_run run;
     sdb_status status;
 

@@ -6,7 +6,8 @@
  *   and its operations are listed, so that they can be searched by halving.
  * Invariants: I1 a block is never changed once it is written. I2 a fence is > all keys before its
  *   block, but for operations on one key that lie in several, where it is that key.
- * Costs: one extent written a block; one read, checked and listed for each change of block.
+ * Costs: one extent written a block; one read, checked and listed for each block that is not
+ *   one of the last few.
  * Not here: which operations count.
  */
 #include "index/kv/writeset/spill.h"
@@ -22,6 +23,8 @@
 
 /* Memory of a block that is kept for the next one. */
 enum { KEEP_MOST = 1024 * 1024 };
+enum { PARKED_BYTES_MAX = 2 * SPILL_BLOCK };
+enum { SEARCH_BYTES = 128 }; /* a search in a loaded block takes as long as reading so many */
 
 static const uint64_t PART_MOST = UINT64_C(1) << 31; /* bytes of an extent */
 
@@ -203,53 +206,70 @@ sdb_status sdb__spill_read_last(struct spill *s, size_t block, bool omits_values
                                    buffer);
 }
 
-/* Lists where the operations of the loaded block begin. */
-static sdb_status list(struct spill *s, struct spill_run *run)
+/* Lists where the operations of a loaded block begin. */
+static sdb_status list(struct spill *s, struct loaded_block *block)
 {
-    const uint8_t *at = run->bytes.data, *end = at + run->bytes.size;
+    const uint8_t *at = block->bytes.data, *end = at + block->bytes.size;
 
-    for (run->ops = 0; at < end; run->ops++) {
+    for (block->ops = 0; at < end; block->ops++) {
         struct kv_op op;
 
-        if (run->ops == run->starts_capacity)
-            TRY(sdb__mem_reserve(s->allocator, &run->starts, &run->starts_capacity, run->ops + 1,
-                                 sizeof *run->starts));
-        run->starts[run->ops] = (uint32_t)(at - run->bytes.data);
+        if (block->ops == block->starts_capacity)
+            TRY(sdb__mem_reserve(s->allocator, &block->starts, &block->starts_capacity,
+                                 block->ops + 1, sizeof *block->starts));
+        block->starts[block->ops] = (uint32_t)(at - block->bytes.data);
         while (at < end && *at++ & 0x80) continue; /* the sequence number */
         at += sdb__op_read(at, end, &op);
     }
     return SDB_OK;
 }
 
+/* Parks the loaded block, and takes the wanted one from the parked, or else the oldest. */
+static void swap_with_parked(struct spill_run *run, size_t block)
+{
+    size_t at = 0;
+
+    while (at + 1 < SPILL_PARKED && run->parked[at].number != block + 1) at++;
+    const struct loaded_block taken = run->parked[at];
+
+    memmove(run->parked + 1, run->parked, at * sizeof *run->parked);
+    run->parked[0] = run->loaded;
+    run->loaded = taken;
+}
+
 static sdb_status load(struct spill *s, struct spill_run *run, size_t block)
 {
-    if (run->loaded == block + 1) return SDB_OK;
-    run->loaded = 0;
-    TRY(read_block(s, &run->blocks[block], &run->bytes));
-    run->read_bytes += run->bytes.size;
+    if (run->loaded.number == block + 1) return SDB_OK;
+    if (s->is_searched && run->loaded.number && run->loaded.bytes.capacity <= PARKED_BYTES_MAX) {
+        swap_with_parked(run, block);
+        if (run->loaded.number == block + 1) return SDB_OK;
+    }
+    run->loaded.number = 0;
+    TRY(read_block(s, &run->blocks[block], &run->loaded.bytes));
+    run->read_bytes += run->loaded.bytes.size;
     if (run->blocks[block].lone)
-        run->ops = 1;
+        run->loaded.ops = 1;
     else
-        TRY(list(s, run));
-    run->loaded = block + 1;
+        TRY(list(s, &run->loaded));
+    run->loaded.number = block + 1;
     return SDB_OK;
 }
 
 void sdb__spill_rest(struct spill *s, struct spill_run *run)
 {
-    if (run->bytes.capacity <= KEEP_MOST) return;
-    sdb__buffer_done(s->allocator, &run->bytes);
-    run->loaded = 0;
+    if (run->loaded.bytes.capacity <= KEEP_MOST) return;
+    sdb__buffer_done(s->allocator, &run->loaded.bytes);
+    run->loaded.number = 0;
 }
 
 /* Operation number `i` of the loaded block. */
 static struct spill_entry entry_at(const struct spill_run *run, size_t i)
 {
-    const uint8_t *at = run->bytes.data, *end = at + run->bytes.size;
-    struct spill_entry entry = {.seq = run->blocks[run->loaded - 1].lone};
+    const uint8_t *at = run->loaded.bytes.data, *end = at + run->loaded.bytes.size;
+    struct spill_entry entry = {.seq = run->blocks[run->loaded.number - 1].lone};
 
     if (!entry.seq) {
-        at += run->starts[i];
+        at += run->loaded.starts[i];
         at += sdb__varint_get(at, end, &entry.seq);
     }
     entry.at = at;
@@ -266,7 +286,7 @@ sdb_status sdb__spill_at(struct spill *s, struct spill_run *run, struct spill_pl
     if (place->block == run->count) return SDB_END;
     over = run->blocks[place->block].lone && place->op; /* it need not be read for that */
     if (!over) TRY(load(s, run, place->block));
-    if (over || place->op == run->ops) {
+    if (over || place->op == run->loaded.ops) {
         if (place->block + 1 == run->count) return SDB_END;
         TRY(load(s, run, place->block + 1));
         *place = (struct spill_place){place->block + 1, 0};
@@ -280,7 +300,7 @@ sdb_status sdb__spill_back(struct spill *s, struct spill_run *run, struct spill_
     if (place->op == 0) {
         if (place->block == 0) return SDB_END;
         TRY(load(s, run, place->block - 1));
-        *place = (struct spill_place){place->block - 1, run->ops};
+        *place = (struct spill_place){place->block - 1, run->loaded.ops};
     }
     place->op--;
     return SDB_OK;
@@ -300,7 +320,7 @@ sdb_status sdb__spill_place(struct spill *s, struct spill_run *run, uint32_t key
 
     /* the first block whose fence is >= key: it begins in the one before */
     for (unsigned looks = 0; low < high; looks++) {
-        size_t middle = next_look(low, high, run->loaded, looks);
+        size_t middle = next_look(low, high, run->loaded.number, looks);
         const struct spill_block *b = &run->blocks[middle];
 
         if (compare_place(b->keyspace, b->fence, keyspace, key) < 0)
@@ -312,9 +332,9 @@ sdb_status sdb__spill_place(struct spill *s, struct spill_run *run, uint32_t key
     if (run->count == 0) return SDB_END;
     TRY(load(s, run, block));
     low = 0;
-    high = run->ops;
+    high = run->loaded.ops;
     for (unsigned looks = 0; low < high; looks++) {
-        size_t middle = next_look(low, high, run->near, looks);
+        size_t middle = next_look(low, high, run->loaded.near, looks);
         struct spill_entry entry = entry_at(run, middle);
 
         if (compare_place(entry.op.keyspace, entry.op.key, keyspace, key) < 0)
@@ -322,7 +342,8 @@ sdb_status sdb__spill_place(struct spill *s, struct spill_run *run, uint32_t key
         else
             high = middle;
     }
-    run->near = low;
+    run->loaded.near = low;
+    run->read_bytes += SEARCH_BYTES;
     *out_place = (struct spill_place){block, low};
     return SDB_OK;
 }

@@ -12,21 +12,11 @@ enum { BUCKETS_FIRST = 64, BUCKETS_KEPT = 1024 };
 enum { FOURFOLD_FROM = 16 * 1024, FOURFOLD_TO = 64 * 1024 };
 enum { AHEAD = 16 }; /* buckets, whose entries are asked for before they are moved */
 
-static inline uint8_t mark_of(uint32_t hash)
-{
-    return (uint8_t)(1 << (hash >> 29));
-}
-
-struct write_entry *sdb__write_index_find(const struct write_index *index, uint32_t keyspace,
+struct write_entry *sdb__write_chain_find(struct write_entry *first, uint32_t keyspace,
                                           struct bytes key, uint32_t hash)
 {
-    const size_t place = hash & (index->capacity - 1);
-    struct write_entry *e;
+    struct write_entry *e = first;
 
-    if (!index->count) return NULL;
-    __builtin_prefetch(&index->buckets[place]); /* what is not there is often added next */
-    if (!(index->marks[place] & mark_of(hash))) return NULL;
-    e = index->buckets[place];
     while (e && (e->hash != hash || !write_entry_is_for(e, keyspace, key))) e = e->chain;
     return e;
 }
@@ -36,7 +26,7 @@ static struct write_entry *first_candidate(const struct write_index *index, uint
 {
     const size_t place = hash & (index->capacity - 1);
 
-    return index->marks[place] & mark_of(hash) ? index->buckets[place] : NULL;
+    return index->marks[place] & write_bucket_mark(hash) ? index->buckets[place] : NULL;
 }
 
 void sdb__write_index_expect(const struct write_index *index, const uint32_t *hashes,
@@ -63,12 +53,11 @@ static void link_entry(struct write_index *index, struct write_entry *entry)
 
     entry->chain = index->buckets[place];
     index->buckets[place] = entry;
-    index->marks[place] |= mark_of(entry->hash);
+    index->marks[place] |= write_bucket_mark(entry->hash);
 }
 
-sdb_status sdb__write_index_reserve(struct write_index *index, const sdb_allocator *a)
+sdb_status sdb__write_index_grow(struct write_index *index, const sdb_allocator *a)
 {
-    if (index->count < index->capacity) return SDB_OK;
     struct write_index grown = *index;
 
     grown.capacity = index->capacity ? 2 * index->capacity : BUCKETS_FIRST;

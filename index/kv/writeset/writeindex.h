@@ -21,6 +21,7 @@
 #include <string.h>
 #include <sdb/kv.h>
 
+#include "engine/base/bloom.h"
 #include "engine/base/mem.h"
 #include "engine/base/skiplist.h"
 #include "index/kv/writeset/ops.h"
@@ -40,7 +41,8 @@ struct write_entry {
     const uint8_t *key;         /* of its first operation */
     uint32_t key_size;
     bool removed;
-    bool is_visited; /* only during sdb__writes_revive */
+    bool is_created; /* its first operation was not a deletion */
+    bool is_visited; /* only during sdb__writes_revive and sdb__writes_list_undone */
 };
 
 enum { WRITE_GROUPS = 8 };
@@ -56,8 +58,11 @@ struct write_index {
     struct skiplist list;         /* behind each node a struct write_entry * */
 };
 
+/* Rowids and other keys of 8 bytes are mixed inline. The hash is never stored or sent. */
 static inline uint32_t write_hash(uint32_t keyspace, struct bytes key)
 {
+    if (key.size == sizeof(uint64_t))
+        return (uint32_t)bloom_mix(be64toh(get_u64(key.data)) ^ (uint64_t)keyspace << 40);
     return (uint32_t)sdb__digest(key.data, key.size, keyspace);
 }
 
@@ -79,16 +84,36 @@ static inline bool write_entry_is_for(const struct write_entry *entry, uint32_t 
 
     if (entry->keyspace != keyspace) return false;
     writes_read_op(entry->link.at, &op);
-    return op.key.size == key.size && (!key.size || memcmp(op.key.data, key.data, key.size) == 0);
+    if (op.key.size != key.size) return false;
+    if (key.size == sizeof(uint64_t)) return get_u64(op.key.data) == get_u64(key.data);
+    return !key.size || memcmp(op.key.data, key.data, key.size) == 0;
 }
 
-struct write_entry *sdb__write_index_find(const struct write_index *index, uint32_t keyspace,
+static inline uint8_t write_bucket_mark(uint32_t hash)
+{
+    return (uint8_t)(1 << (hash >> 29));
+}
+
+/* The entry of a key in the chain that begins with `first`, or NULL. */
+struct write_entry *sdb__write_chain_find(struct write_entry *first, uint32_t keyspace,
                                           struct bytes key, uint32_t hash);
+
+static inline struct write_entry *sdb__write_index_find(const struct write_index *index,
+                                                        uint32_t keyspace, struct bytes key,
+                                                        uint32_t hash)
+{
+    const size_t place = hash & (index->capacity - 1);
+
+    if (!index->count) return NULL;
+    __builtin_prefetch(&index->buckets[place]); /* what is not there is often added next */
+    if (!(index->marks[place] & write_bucket_mark(hash))) return NULL;
+    return sdb__write_chain_find(index->buckets[place], keyspace, key, hash);
+}
 /* Has what finding the keys with these hashes will look at brought near, side by side. */
 void sdb__write_index_expect(const struct write_index *index, const uint32_t *hashes,
                              unsigned count);
-/* Makes room for one more entry, so that adding it cannot fail. SDB_NOMEM. */
-SDB_MUST_USE sdb_status sdb__write_index_reserve(struct write_index *index, const sdb_allocator *a);
+/* Adds buckets, which an index with as many entries as buckets needs for one more. SDB_NOMEM. */
+SDB_MUST_USE sdb_status sdb__write_index_grow(struct write_index *index, const sdb_allocator *a);
 /* Adds an entry, whose link is set, for a key that has none. The key is borrowed. */
 void sdb__write_index_add(struct write_index *index, struct write_entry *entry, uint32_t keyspace,
                           struct bytes key, uint32_t hash);

@@ -5,8 +5,8 @@
  * Idea: operations are encoded once, in the log's form, into chunks; an index leads to the
  * newest one of each key. An operation that a later one replaces is marked, and unmarked again
  * when a savepoint is rolled back. Puts and deletions wait for the index until somebody asks,
- * unless their key was just found there. A large set passes over those on keyspaces that it was
- * never asked for, as the indexes of a table are not.
+ * unless their key was just looked up there. A large set passes over those on keyspaces that it
+ * was never asked for, as the indexes of a table are not.
  * Should it be after all, the index is made anew, and passes over nothing from then on.
  * Invariants: I1 an operation lies whole in one chunk. I2 of the operations of an
  *   indexed key, the newest and what lies below merges is not superseded, and the index leads to
@@ -16,7 +16,8 @@
  * Costs: a copy of key and value; for an indexed set one look into a table. A range has the entries
  *   be put in order, and removes those in it.
  * Not here: reading (writeset_find.c); spilling (writeset_spill.c); the set of deleted ranges
- *   (writeset_ranges.c); dropping superseded operations (writeset_compact.c, writeset_settle.c).
+ *   (writeset_ranges.c); dropping superseded operations (writeset_compact.c, writeset_settle.c);
+ *   savepoints (writeset_savepoint.c).
  */
 #include "index/kv/writeset/writeset.h"
 
@@ -24,9 +25,11 @@
 #include <string.h>
 #include <sdb/kv.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/memory_limit.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/writeset/writeset_inner.h"
 
 enum { CHUNK_FIRST = 4096, CHUNK_MOST = 256 * 1024, CHUNK_SLACK = 8 };
 enum { CHUNK_SHARE = 64 }; /* of the memory limit, which is checked only when a chunk is full */
@@ -62,18 +65,6 @@ void sdb__writes_may_spill(struct write_set *w, struct pager *pager, uint64_t li
     w->limit_bytes = limit_bytes;
 }
 
-static void free_chunks(struct write_set *w, struct write_chunk *chunk)
-{
-    while (chunk) {
-        struct write_chunk *next = chunk->next;
-
-        w->chunk_bytes -= chunk->capacity;
-        sdb__mem_free(w->allocator, chunk);
-        w->chunks--;
-        chunk = next;
-    }
-}
-
 void sdb__writes_empty(struct write_set *w)
 {
     if (w->first && w->first->capacity > CHUNK_MOST) {
@@ -89,7 +80,8 @@ void sdb__writes_empty(struct write_set *w)
     w->sorted = NULL;
     w->ranges = NULL;
     w->found = NULL;
-    w->has_replaced = false;
+    w->has_replaced = w->has_missed = false;
+    w->undone_count = 0;
     w->unordered_bytes = w->compacted_memory = 0;
     w->epoch++;
     w->undo_count = w->range_ops = w->late_count = w->passed_count = 0;
@@ -126,6 +118,7 @@ void sdb__writes_reset(struct write_set *w)
     w->count = w->spilled = 0;
     w->bytes = w->dropped_bytes = w->asked_keyspaces = w->range_keyspaces = 0;
     w->large = w->merges = 0;
+    w->may_not_rise = false;
     w->bounds.used = w->id_ones = w->id_zeros = 0;
 }
 
@@ -151,6 +144,11 @@ static inline bool has_room(const struct write_set *w, size_t size)
     return w->last && w->last->capacity - w->last->used >= size;
 }
 
+static inline bool is_check_due(const struct write_set *w)
+{
+    return w->count % OPS_PER_CHECK == OPS_PER_CHECK - 1;
+}
+
 static bool must_spill(const struct write_set *w, size_t size)
 {
     return w->pager && w->count > w->spilled && sdb__writes_memory(w) + size > w->limit_bytes;
@@ -162,7 +160,7 @@ static sdb_status make_room(struct write_set *w, size_t size)
     struct write_chunk *chunk;
     size_t capacity;
 
-    if (has_room(w, size) && (w->last->capacity != CHUNK_HUGE || w->count % OPS_PER_CHECK))
+    if (has_room(w, size) && (w->last->capacity != CHUNK_HUGE || !is_check_due(w)))
         return SDB_OK;
     if (w->indexed &&
         (must_spill(w, size) || sdb__writes_compaction_is_due(w, sdb__writes_memory(w))))
@@ -207,26 +205,25 @@ struct index_place {
 
 /*
  * Memory for what the index will need, so that nothing can fail once the operation is written.
- * `entry` is that of its key, or NULL to look it up.
+ * `entry` is that of its key, or NULL to look it up by place->hash.
  */
 static inline __attribute__((always_inline)) sdb_status
 prepare_index(struct write_set *w, const struct kv_op *op, struct write_entry *entry,
               struct index_place *place)
 {
-    if (!entry) {
-        place->hash = write_hash(op->keyspace, op->key);
-        entry = sdb__write_index_find(&w->index, op->keyspace, op->key, place->hash);
-    }
+    if (!entry) entry = sdb__write_index_find(&w->index, op->keyspace, op->key, place->hash);
     place->below = NULL;
     if (w->mark_count && w->undo_count == w->undo_capacity)
         TRY(sdb__mem_reserve(w->allocator, &w->undo, &w->undo_capacity, w->undo_count + 1,
                              sizeof *w->undo));
     place->is_new = !entry;
     if (!entry) {
-        TRY(sdb__write_index_reserve(&w->index, w->allocator));
+        if (w->index.count == w->index.capacity)
+            TRY(sdb__write_index_grow(&w->index, w->allocator));
         entry = sdb__arena_alloc(&w->nodes, sizeof *entry);
         if (!entry) return SDB_NOMEM;
         entry->link = (struct write_link){NULL, NULL};
+        entry->is_created = op->code != OP_DEL;
     } else if (w->merge_subsumes && op_is_sequence(op) &&
                sdb__writes_op(entry->link.at).code == OP_MERGE) {
         place->below = entry->link.before;
@@ -236,13 +233,6 @@ prepare_index(struct write_set *w, const struct kv_op *op, struct write_entry *e
     }
     place->entry = entry;
     return SDB_OK;
-}
-
-/* Marks all that a link leads to as superseded, or not. */
-static void set_superseded(const struct write_link *link, bool superseded)
-{
-    for (; link; link = link->before)
-        *link->at = (uint8_t)(superseded ? *link->at | OP_SUPERSEDED : *link->at & ~OP_SUPERSEDED);
 }
 
 /* Lets the index lead to the operation at `at`, which ends at `end`. */
@@ -269,37 +259,49 @@ set_index(struct write_set *w, const struct index_place *place, const struct kv_
         set_superseded(link, true);
         w->has_replaced = true;
     }
+    if (op->code == OP_DEL) w->undone_count += entry->is_created;
     *link = (struct write_link){at, place->below};
 }
 
-/* Encodes an operation behind the others; there is room. Returns where it stands. */
-static uint8_t *write_op(struct write_set *w, const struct kv_op *op)
+static APART size_t write_long_head(uint8_t *to, const struct kv_op *op, size_t *out_timed_size)
 {
-    uint8_t *at = w->last->data + w->last->used, *to = at, timed[OP_TIMED_HEAD];
-    size_t head = 0;
+    uint8_t timed[OP_TIMED_HEAD];
+    const size_t timed_size = sdb__op_timed_head(timed, op->code, op->time);
+    const size_t size = sdb__op_head(to, timed_size ? OP_TIMED : op->code, op->keyspace,
+                                     op->key.size, timed_size + op->value.size);
 
-    if (op->code < OP_TTL && !op->time && (op->keyspace | op->key.size | op->value.size) < 0x80) {
-        *to++ = (uint8_t)op->code; /* as sdb__op_head would: each varint is one byte */
-        *to++ = (uint8_t)op->keyspace;
-        *to++ = (uint8_t)op->key.size;
-        *to++ = (uint8_t)op->value.size;
+    if (timed_size) memcpy(to + size + op->key.size, timed, timed_size);
+    *out_timed_size = timed_size;
+    return size;
+}
+
+/* Encodes an operation behind the others; there is room. Returns where it stands. */
+static INLINE uint8_t *write_op(struct write_set *w, const struct kv_op *op)
+{
+    const struct bytes key = op->key, value = op->value;
+    uint8_t *const at = w->last->data + w->last->used;
+    size_t head = 4, timed_size = 0;
+
+    if (op->code < OP_TTL && !op->time && (op->keyspace | key.size | value.size) < 0x80) {
+        /* as sdb__op_head would: each varint is one byte */
+        put_u32(at, op->code | op->keyspace << 8 | (uint32_t)(key.size << 16 | value.size << 24));
     } else {
-        head = sdb__op_timed_head(timed, op->code, op->time);
-        to += sdb__op_head(to, head ? OP_TIMED : op->code, op->keyspace, op->key.size,
-                           head + op->value.size);
+        size_t written;
+
+        head = write_long_head(at, op, &written);
+        timed_size = written;
     }
-    if (op->key.size) memcpy(to, op->key.data, op->key.size);
-    to += op->key.size;
-    if (head) memcpy(to, timed, head);
-    to += head;
-    if (op->value.size) memcpy(to, op->value.data, op->value.size);
-    to += op->value.size;
-    w->last->used += (size_t)(to - at);
-    w->bytes += (size_t)(to - at);
+    const size_t size = head + key.size + timed_size + value.size;
+
+    w->last->used += size;
+    w->bytes += size;
     w->count++;
     w->id_ones |= op->keyspace;
     w->id_zeros |= ~op->keyspace;
     w->epoch++;
+    if (key.size == sizeof(uint64_t)) memcpy(at + head, key.data, sizeof(uint64_t));
+    else if (key.size) memcpy(at + head, key.data, key.size);
+    if (value.size) memcpy(at + size - value.size, value.data, value.size);
     return at;
 }
 
@@ -309,13 +311,6 @@ sdb_status sdb__writes_add(struct write_set *w, enum op_code code, uint32_t keys
     const struct kv_op op = {.code = code, .keyspace = keyspace, .key = key, .value = value};
 
     return sdb__writes_add_timed(w, &op, is_large);
-}
-
-/* Savepoints that have no more than `count` operations before them: all of these are indexed. */
-static void know_marks(struct write_set *w, size_t count)
-{
-    while (w->marks_known < w->mark_count && w->marks[w->marks_known].count <= count)
-        w->marks[w->marks_known++].undo_count = w->undo_count;
 }
 
 /* Has the index know the operations that wait, but for those that it may pass over. */
@@ -337,6 +332,7 @@ static sdb_status index_late(struct write_set *w)
         size = sdb__op_read(at, w->late->data + w->late->used, &op);
         know_marks(w, w->count - w->late_count);
         if (wanted & keyspace_bit(op.keyspace)) {
+            place.hash = write_hash(op.keyspace, op.key);
             TRY(prepare_index(w, &op, NULL, &place));
             set_index(w, &place, &op, at, at + size);
         } else {
@@ -377,7 +373,7 @@ static void unindex(struct write_set *w)
     w->epoch++;
     w->asked_keyspaces = UINT64_MAX;
     w->passed_keyspaces = 0;
-    w->undo_count = w->marks_known = w->passed_count = w->late_at = 0;
+    w->undo_count = w->marks_known = w->passed_count = w->late_at = w->undone_count = 0;
     w->late_count = w->count - w->spilled;
     w->late = w->first;
 }
@@ -408,7 +404,7 @@ static bool may_wait(const struct write_set *w, const struct kv_op *op)
 }
 
 /* The entry that the last read has found, if the operation replaces it and none is waiting. */
-static struct write_entry *found_entry(const struct write_set *w, const struct kv_op *op)
+static INLINE struct write_entry *found_entry(const struct write_set *w, const struct kv_op *op)
 {
     struct write_entry *entry = w->found;
 
@@ -417,44 +413,91 @@ static struct write_entry *found_entry(const struct write_set *w, const struct k
                    write_entry_is_for(entry, op->keyspace, op->key) ? entry : NULL;
 }
 
-/* The operation at `at`, the newest, is to be indexed later. */
-static void wait_at(struct write_set *w, uint32_t keyspace, const uint8_t *at)
+/* Whether the last read has probably looked for the operation's key, and none is waiting. */
+static INLINE bool was_missed(struct write_set *w, const struct kv_op *op)
 {
-    write_index_note(&w->index, keyspace);
-    w->late_keyspaces |= keyspace_bit(keyspace);
-    if (w->late_count++) return;
-    w->late = w->last;
-    w->late_at = (size_t)(at - w->last->data);
+    if (!w->has_missed || w->late_count || write_hash(op->keyspace, op->key) != w->missed_hash)
+        return false;
+    w->has_missed = false;
+    return !(w->passed_keyspaces & keyspace_bit(op->keyspace));
 }
 
-static __attribute__((noinline)) sdb_status add_op(struct write_set *w, const struct kv_op *op,
-                                                   bool is_large, size_t size)
+/* Returns true if the key is above all that the set has had in its keyspace. */
+static INLINE bool raise_bound(struct write_set *w, const struct kv_op *op)
 {
-    struct index_place place = {0};
-    bool waits = false;
-    uint8_t *at;
+    const bool is_above = (op->code != OP_DEL || !MUTANT(write_bound_misses_delete)) &&
+                          write_bounds_add(&w->bounds, op->keyspace, op->key);
 
-    assert(!w->sorted);
-    if (!has_room(w, size) || w->count % OPS_PER_CHECK == 0) TRY(make_room(w, size));
-    if (w->indexed) {
-        struct write_entry *entry = found_entry(w, op);
-        const bool is_new = !entry && (op->code != OP_DEL || !MUTANT(write_bound_misses_delete)) &&
-                            write_bounds_add(&w->bounds, op->keyspace, op->key);
+    if (!is_above || op->code != OP_PUT) w->may_not_rise = true;
+    return is_above;
+}
 
-        waits = !entry && may_wait(w, op);
-        if (!entry && !waits) TRY(index_all(w, UINT64_MAX));
-        if (!waits) TRY(prepare_index(w, op, entry, &place));
-        if (waits && !is_new) w->unordered_bytes += size;
+/* Adds an operation that the index learns of at once. `entry` is its key's, or else `hash`. */
+static APART sdb_status add_indexed(struct write_set *w, const struct kv_op *op,
+                                    struct write_entry *entry, uint32_t hash)
+{
+    struct index_place place = {.hash = hash};
+
+    if (entry) w->may_not_rise = true;
+    else (void)raise_bound(w, op);
+    TRY(prepare_index(w, op, entry, &place));
+    uint8_t *at = write_op(w, op);
+
+    set_index(w, &place, op, at, w->last->data + w->last->used);
+    return SDB_OK;
+}
+
+/* Adds a put or deletion that is indexed later, if ever. */
+static INLINE void add_late(struct write_set *w, const struct kv_op *op, size_t size)
+{
+    const uint64_t bit = keyspace_bit(op->keyspace);
+
+    if (!raise_bound(w, op)) w->unordered_bytes += size;
+    write_index_note(&w->index, op->keyspace);
+    if (!w->late_count && (w->passed_keyspaces & bit)) {
+        w->passed_count++;
+    } else {
+        w->late_keyspaces |= bit;
+        if (!w->late_count++) {
+            w->late = w->last;
+            w->late_at = w->last->used;
+        }
     }
-    at = write_op(w, op);
+    (void)write_op(w, op);
+}
+
+/* There is room for `size` bytes, which is at least what the operation takes. */
+static INLINE sdb_status add_op(struct write_set *w, const struct kv_op *op, size_t size)
+{
+    struct write_entry *entry;
+
+    if (!w->indexed) {
+        (void)write_op(w, op);
+        return SDB_OK;
+    }
+    assert(!w->sorted);
+    entry = found_entry(w, op);
+    if (entry) return add_indexed(w, op, entry, 0);
+    if (SELDOM(!may_wait(w, op))) {
+        TRY(index_all(w, UINT64_MAX));
+        return add_indexed(w, op, NULL, write_hash(op->keyspace, op->key));
+    }
+    if (was_missed(w, op)) return add_indexed(w, op, NULL, w->missed_hash);
+    add_late(w, op, size);
+    return SDB_OK;
+}
+
+static APART sdb_status add_with_upkeep(struct write_set *w, const struct kv_op *op, bool is_large,
+                                        size_t size)
+{
+    TRY(make_room(w, size));
+    const uint8_t *at = w->last->data + w->last->used;
+
+    TRY(add_op(w, op, size));
     if (w->gaps && op->code != OP_DEL && !MUTANT(put_leaves_gap))
         sdb__gaps_remove_key(&w->gaps, op->keyspace, sdb__writes_op(at).key);
     w->large += is_large;
     w->merges += op->code == OP_MERGE;
-    if (waits)
-        wait_at(w, op->keyspace, at);
-    else if (w->indexed)
-        set_index(w, &place, op, at, w->last->data + w->last->used);
     return SDB_OK;
 }
 
@@ -462,10 +505,10 @@ sdb_status sdb__writes_add_timed(struct write_set *w, const struct kv_op *op, bo
 {
     const size_t size = OP_HEAD_MOST + op->key.size + OP_TIMED_HEAD + op->value.size;
 
-    if (w->indexed || w->gaps || is_large || op->code == OP_MERGE || !has_room(w, size))
-        return add_op(w, op, is_large, size);
-    (void)write_op(w, op);
-    return SDB_OK;
+    if (SELDOM(w->gaps || is_large || op->code == OP_MERGE || !has_room(w, size) ||
+               is_check_due(w)))
+        return add_with_upkeep(w, op, is_large, size);
+    return add_op(w, op, size);
 }
 
 /* ---- ranges ------------------------------------------------------------------------------- */
@@ -514,6 +557,7 @@ sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keyspace, struct 
 
     TRY(make_room(w, OP_HEAD_MOST + lower.size + op.value.size));
     w->range_keyspaces |= keyspace_bit(keyspace);
+    w->may_not_rise = true;
     if (!w->indexed) {
         (void)write_op(w, &op);
         w->range_ops++;
@@ -531,113 +575,5 @@ sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keyspace, struct 
     hide_entries(w, keyspace, lower, upper);
     sdb__write_ranges_add(w, &written);
     w->range_ops++;
-    return SDB_OK;
-}
-
-/* ---- savepoints --------------------------------------------------------------------------- */
-
-sdb_status sdb__writes_mark(struct write_set *w, uint64_t *out_serial)
-{
-    if (w->mark_count == w->mark_capacity)
-        TRY(sdb__mem_reserve(w->allocator, &w->marks, &w->mark_capacity, w->mark_count + 1,
-                             sizeof *w->marks));
-    w->marks[w->mark_count++] = (struct write_mark){
-        .serial = ++w->serial, .chunk = w->last, .seq = 0, .used = w->last ? w->last->used : 0,
-        .undo_count = w->undo_count, .count = w->count, .bytes = w->bytes, .large = w->large,
-        .dropped_bytes = w->dropped_bytes, .range_ops = w->range_ops, .merges = w->merges,
-        .features = w->features};
-    know_marks(w, w->count - w->late_count);
-    *out_serial = w->serial;
-    return SDB_OK;
-}
-
-void sdb__writes_unmark(struct write_set *w, uint64_t serial)
-{
-    while (w->mark_count && w->marks[w->mark_count - 1].serial >= serial) w->mark_count--;
-    if (w->marks_known > w->mark_count) w->marks_known = w->mark_count;
-    if (!w->mark_count) w->undo_count = 0;
-}
-
-/* Takes back what came behind a mark and is in memory. */
-static void take_back(struct write_set *w, const struct write_mark *mark)
-{
-    size_t indexed = w->count - w->late_count;
-
-    w->late_count = mark->count > indexed ? mark->count - indexed : 0;
-    if (w->passed_count > mark->count - w->spilled) w->passed_count = mark->count - w->spilled;
-    for (; w->range_ops > mark->range_ops; w->range_ops--)
-        if (w->indexed) sdb__write_ranges_undo(w);
-    while (w->undo_count > mark->undo_count) {
-        struct write_undo undo = w->undo[--w->undo_count];
-
-        if (undo.before.at) {
-            if (!MUTANT(rollback_forgets_marks)) set_superseded(&undo.before, false);
-            undo.entry->link = undo.before;
-            if (undo.removed) sdb__write_index_restore(&w->index, undo.entry);
-        } else {
-            sdb__write_index_remove(&w->index, undo.entry);
-        }
-    }
-    if (mark->chunk) {
-        free_chunks(w, mark->chunk->next);
-        mark->chunk->next = NULL;
-        mark->chunk->used = mark->used;
-        w->last = mark->chunk;
-    } else if (w->first) {
-        free_chunks(w, w->first->next);
-        w->first->next = NULL;
-        w->first->used = 0;
-        w->last = w->first;
-    }
-}
-
-/* Removes from the gaps all keys that a rollback to a mark may make visible again. */
-static void restore_gaps(struct write_set *w, const struct write_mark *mark)
-{
-    const struct write_chunk *chunk = mark->chunk ? mark->chunk : w->first;
-    size_t from = mark->chunk ? mark->used : 0;
-
-    if (mark->count < w->spilled) sdb__gaps_clear(&w->gaps);
-    for (; chunk && w->gaps; chunk = chunk->next, from = 0)
-        for (const uint8_t *at = chunk->data + from, *end = chunk->data + chunk->used; at < end;) {
-            struct kv_op op;
-
-            at += sdb__op_read(at, end, &op);
-            if (op.code == OP_DELRANGE)
-                sdb__gaps_remove_range(&w->gaps, op.keyspace, op.key, op_upper(&op));
-            else
-                sdb__gaps_remove_key(&w->gaps, op.keyspace, op.key);
-        }
-}
-
-sdb_status sdb__writes_rollback(struct write_set *w, uint64_t serial)
-{
-    size_t at = w->mark_count;
-    struct write_mark mark;
-
-    while (at && w->marks[at - 1].serial != serial) at--;
-    if (!at)
-        return FAIL(SDB_NOTFOUND, "there is no savepoint %llu in this transaction",
-                    (unsigned long long)serial);
-    mark = w->marks[at - 1];
-    if (mark.seq) TRY(sdb__spill_forget(w->spill, mark.seq));
-    if (w->gaps && !MUTANT(rollback_leaves_gaps)) restore_gaps(w, &mark);
-    w->epoch++;
-    w->mark_count = at;
-    if (mark.seq) {
-        sdb__writes_empty(w);
-        w->spilled = mark.count;
-    } else {
-        if (at > w->marks_known) mark.undo_count = w->undo_count; /* the index has none of it */
-        take_back(w, &mark);
-    }
-    w->count = mark.count;
-    w->bytes = mark.bytes;
-    w->dropped_bytes = mark.dropped_bytes;
-    w->large = mark.large;
-    w->merges = mark.merges;
-    w->features = mark.features;
-    if (w->marks_known > at) w->marks_known = at;
-    know_marks(w, w->count - w->late_count);
     return SDB_OK;
 }

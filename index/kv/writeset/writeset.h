@@ -17,7 +17,8 @@
  * and, below each merge, the one before it.
  *
  * Any addition may move the operations in memory: a set that is indexed drops the replaced ones as
- * it grows (writeset_compact.c), and before it is committed (writeset_settle.c).
+ * it grows (writeset_compact.c), and before it is committed (writeset_settle.c). A large one also
+ * drops the keys that it has created and deleted (forgetting.h).
  */
 #ifndef SDB_INDEX_KV_WRITESET_H
 #define SDB_INDEX_KV_WRITESET_H
@@ -26,6 +27,7 @@
 #include <sdb/kv.h>
 
 #include "engine/base/mem.h"
+#include "index/kv/writeset/forgetting.h"
 #include "index/kv/writeset/gaps.h"
 #include "index/kv/writeset/ops.h"
 #include "index/kv/writeset/spill.h"
@@ -76,6 +78,9 @@ struct write_set {
     bool merge_subsumes; /* the merge being added replaces one that is the last on its key */
     bool has_replaced;   /* some operation in memory may be superseded */
     bool keeps_unread;   /* operations are not indexed just to find those that repeat a key */
+    bool may_not_rise;   /* false: each operation is a put above all before it in its keyspace */
+    bool has_missed;     /* the last sdb__writes_find has not found the key with `missed_hash` */
+    uint32_t missed_hash;
     struct write_chunk *first, *last;
     size_t count;   /* operations */
     size_t chunks;
@@ -111,6 +116,8 @@ struct write_set {
     uint64_t dropped_bytes;    /* of operations that it has dropped; not in `bytes` */
     struct placed *sorted;     /* as of sdb__writes_sort, if settling has left such a list */
     size_t sorted_count;
+    size_t undone_count; /* of the deletions in memory, at most so many are of created keys */
+    struct forgetting forgetting;
     /* spilling */
     struct pager *pager; /* NULL: all stays in memory */
     _Atomic uint64_t *spilled_bytes; /* the database's counter */
@@ -246,6 +253,8 @@ static inline bool writes_may_change(const struct write_set *w, uint32_t keyspac
     return writes_may_have(w, keyspace) || writes_may_cover(w, keyspace);
 }
 
+/* ---- writeset_savepoint.c ----------------------------------------------------------------- */
+
 SDB_MUST_USE sdb_status sdb__writes_mark(struct write_set *w, uint64_t *out_serial);
 /* Forgets a mark, and those behind it: what came since stays. */
 void sdb__writes_unmark(struct write_set *w, uint64_t serial);
@@ -282,6 +291,26 @@ bool sdb__writes_compaction_is_due(const struct write_set *w, uint64_t memory);
  * SDB_NOMEM: it has dropped none.
  */
 SDB_MUST_USE sdb_status sdb__writes_compact(struct write_set *w);
+
+/* ---- writeset_forget.c -------------------------------------------------------------------- */
+
+/* The deletions of keys that the set has created, and of which no savepoint needs an operation. */
+struct undone_keys {
+    struct placed *deletions;
+    size_t count;
+    uint64_t bytes;
+};
+
+/*
+ * Lists them, while operations are revived. sdb__writes_undone_done is needed after a failure too.
+ * If the chunks have been freed since, set `count` to 0 first.
+ */
+SDB_MUST_USE sdb_status sdb__writes_list_undone(struct write_set *w,
+                                                const struct revived_ops *revived,
+                                                struct undone_keys *out_undone);
+/* Marks those that may be forgotten as superseded, until sdb__writes_undone_done. */
+void sdb__writes_forget(struct write_set *w, struct undone_keys *undone);
+void sdb__writes_undone_done(const struct write_set *w, struct undone_keys *undone);
 
 /* ---- writeset_settle.c -------------------------------------------------------------------- */
 

@@ -10,6 +10,8 @@
  *
  *     a=1  a=2  savepoint  a=3  b=1  a=4        becomes        a=2  savepoint  b=1  a=4
  *
+ * The deletion of a key that the transaction has created may be dead too (writeset_forget.c).
+ *
  * Operations that are not indexed are never marked as superseded. A bitmap of their hashes
  * estimates how many repeat a key, and only if that is enough are they indexed.
  *
@@ -84,7 +86,7 @@ struct write_census {
 
 /*
  * Counts the superseded operations as dead. With a bitmap of `mask` + 1 bits, it also counts those
- * whose key's bit is set already.
+ * whose key's bit is set already, and such a deletion twice if it may be forgotten.
  */
 static struct write_census take_census(const struct write_set *w, uint8_t *bitmap, size_t mask)
 {
@@ -102,6 +104,8 @@ static struct write_census take_census(const struct write_set *w, uint8_t *bitma
 
                 is_dead = bitmap[bit / 8] >> bit % 8 & 1;
                 bitmap[bit / 8] |= (uint8_t)(1U << bit % 8);
+                if (is_dead && op.code == OP_DEL && w->forgetting.txn)
+                    census.dead_weight += size + OP_OVERHEAD_BYTES;
             }
             if (is_dead) census.dead_weight += size + OP_OVERHEAD_BYTES;
             census.merges += op.code == OP_MERGE;
@@ -187,7 +191,7 @@ static bool has_subsumed_merge(const struct revived_ops *revived)
 }
 
 static sdb_status replace_by_copy(struct write_set *w, const struct write_census *census,
-                                  struct revived_ops *revived)
+                                  const struct revived_ops *revived)
 {
     struct write_set copy, old = *w;
     sdb_status status;
@@ -211,6 +215,7 @@ static sdb_status replace_by_copy(struct write_set *w, const struct write_census
     sdb__writes_may_spill(w, old.pager, old.limit_bytes, old.spilled_bytes);
     w->merge_subsumes = old.merge_subsumes;
     w->keeps_unread = old.keeps_unread;
+    w->forgetting = old.forgetting;
     w->large = old.large < w->count ? old.large : w->count;
     w->dropped_bytes = old.dropped_bytes + (old.bytes - w->bytes);
     w->range_keyspaces = old.range_keyspaces;
@@ -224,20 +229,27 @@ static sdb_status replace_by_copy(struct write_set *w, const struct write_census
     old.gaps = NULL;
     old.spill = NULL;
     sdb__writes_done(&old);
-    revived->count = 0;
     return SDB_OK;
 }
 
 static sdb_status drop_dead_ops(struct write_set *w)
 {
     struct revived_ops revived;
+    struct undone_keys undone = {0};
     sdb_status status = sdb__writes_revive(w, &revived);
 
+    if (status == SDB_OK) status = sdb__writes_list_undone(w, &revived, &undone);
     if (status == SDB_OK) {
-        const struct write_census census = take_census(w, NULL, 0);
+        struct write_census census = take_census(w, NULL, 0);
 
-        if (is_half_dead(w, &census)) status = replace_by_copy(w, &census, &revived);
+        census.dead_weight += undone.bytes + undone.count * OP_OVERHEAD_BYTES;
+        if (is_half_dead(w, &census)) {
+            sdb__writes_forget(w, &undone);
+            status = replace_by_copy(w, &census, &revived);
+            if (status == SDB_OK) revived.count = undone.count = 0;
+        }
     }
+    sdb__writes_undone_done(w, &undone);
     sdb__writes_revive_done(w, &revived);
     return status;
 }

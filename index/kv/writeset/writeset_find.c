@@ -11,6 +11,7 @@
 
 #include <assert.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
@@ -39,24 +40,12 @@ bool sdb__writes_covers(const struct write_set *w, uint32_t keyspace, struct byt
     return true;
 }
 
-static inline struct write_entry *find_entry(const struct write_set *w, uint32_t keyspace,
-                                             struct bytes key)
-{
-    assert(!writes_are_late(w, keyspace));
-    if (!write_index_may_have(&w->index, keyspace)) return NULL;
-    return sdb__write_index_find(&w->index, keyspace, key, write_hash(keyspace, key));
-}
-
-sdb_status sdb__writes_find(struct write_set *w, uint32_t keyspace, struct bytes key,
-                            struct kv_op *out_op)
+/* Looks for a key that the index lacks in the deleted ranges and the runs. */
+static APART sdb_status find_older(struct write_set *w, uint32_t keyspace, struct bytes key,
+                                   struct kv_op *out_op)
 {
     struct write_range range;
 
-    w->found = find_entry(w, keyspace, key);
-    if (w->found) {
-        writes_read_op(w->found->link.at, out_op);
-        return SDB_OK;
-    }
     if (w->spill && w->indexed && !(w->range_ops && sdb__writes_covering(w, keyspace, key))) {
         sdb_status status = sdb__spill_find(w->spill, keyspace, key, out_op);
 
@@ -67,10 +56,29 @@ sdb_status sdb__writes_find(struct write_set *w, uint32_t keyspace, struct bytes
     return SDB_OK;
 }
 
+sdb_status sdb__writes_find(struct write_set *w, uint32_t keyspace, struct bytes key,
+                            struct kv_op *out_op)
+{
+    const bool is_searched = write_index_may_have(&w->index, keyspace);
+    const uint32_t hash = is_searched ? write_hash(keyspace, key) : 0;
+
+    assert(!writes_are_late(w, keyspace));
+    w->found = is_searched ? sdb__write_index_find(&w->index, keyspace, key, hash) : NULL;
+    w->has_missed = is_searched && !w->found;
+    w->missed_hash = hash;
+    if (w->found) {
+        writes_read_op(w->found->link.at, out_op);
+        return SDB_OK;
+    }
+    return w->spill || w->range_ops ? find_older(w, keyspace, key, out_op) : SDB_END;
+}
+
 const struct write_link *sdb__writes_chain(const struct write_set *w, uint32_t keyspace,
                                            struct bytes key)
 {
-    const struct write_entry *entry = find_entry(w, keyspace, key);
+    assert(!writes_are_late(w, keyspace));
+    const struct write_entry *entry =
+        sdb__write_index_find(&w->index, keyspace, key, write_hash(keyspace, key));
 
     return entry ? &entry->link : NULL;
 }
@@ -115,18 +123,29 @@ static const struct skip_node *node_before(const struct skiplist *list, uint32_t
     return node && node->group == keyspace ? node : NULL;
 }
 
+/*
+ * A seek jumps over one deleted range. It reports a key in the next one as deleted, so that its
+ * cursor records many small ranges as one gap.
+ */
+static sdb_status give_as_deleted(struct kv_op *op)
+{
+    *op = (struct kv_op){.code = OP_DEL, .keyspace = op->keyspace, .key = op->key};
+    return SDB_OK;
+}
+
 /* The next spilled operation, or that of `node` if it is nearer. SDB_END: no more are spilled. */
 static sdb_status spilled_after(struct write_set *w, uint32_t keyspace, struct bytes key,
                                 bool behind, const struct skip_node *node, struct kv_op *out_op)
 {
-    for (;; behind = false) {
+    for (bool has_jumped = false;; has_jumped = true) {
         const struct write_range *range;
 
-        TRY(sdb__spill_seek(w->spill, keyspace, key, behind, out_op));
+        TRY(sdb__spill_seek(w->spill, keyspace, key, behind && !has_jumped, out_op));
         if (give_own(node, out_op, 1, out_op)) return SDB_OK;
         range = w->range_ops ? sdb__writes_covering(w, keyspace, out_op->key) : NULL;
         if (!range) return SDB_OK;
         if (!range->has_upper) return SDB_END;
+        if (has_jumped) return give_as_deleted(out_op);
         key = range->upper;
     }
 }
@@ -134,13 +153,14 @@ static sdb_status spilled_after(struct write_set *w, uint32_t keyspace, struct b
 static sdb_status spilled_before(struct write_set *w, uint32_t keyspace, const struct bytes *key,
                                  const struct skip_node *node, struct kv_op *out_op)
 {
-    for (;;) {
+    for (bool has_jumped = false;; has_jumped = true) {
         const struct write_range *range;
 
         TRY(sdb__spill_seek_before(w->spill, keyspace, key, out_op));
         if (give_own(node, out_op, -1, out_op)) return SDB_OK;
         range = w->range_ops ? sdb__writes_covering(w, keyspace, out_op->key) : NULL;
         if (!range) return SDB_OK;
+        if (has_jumped) return give_as_deleted(out_op);
         key = &range->lower;
     }
 }

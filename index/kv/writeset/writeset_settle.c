@@ -33,6 +33,7 @@ enum write_order sdb__writes_order(const struct write_set *w)
     struct bytes last = {NULL, 0};
     uint32_t keyspace = 0;
 
+    if (w->indexed && !w->may_not_rise && writes_have_one_keyspace(w)) return WRITES_RISING;
     for (const struct write_chunk *chunk = w->first; chunk; chunk = chunk->next)
         for (const uint8_t *at = chunk->data, *end = at + chunk->used; at < end;) {
             struct kv_op op = {0};

@@ -140,7 +140,8 @@ static sdb_status merge_runs(struct write_set *w)
 
     if (!seqs) return SDB_NOMEM;
     for (size_t i = 0; i < w->mark_count; i++) seqs[i] = w->marks[i].seq;
-    status = sdb__spill_compact(w->spill, &(struct spill_savepoints){seqs, w->mark_count});
+    status = sdb__spill_compact(w->spill,
+                                &(struct spill_needs){seqs, w->mark_count, &w->forgetting});
     sdb__mem_free(w->allocator, seqs);
     return status;
 }
@@ -148,6 +149,7 @@ static sdb_status merge_runs(struct write_set *w)
 sdb_status sdb__writes_spill(struct write_set *w)
 {
     struct revived_ops revived;
+    struct undone_keys undone = {0};
     size_t ranges, runs;
     struct spill *s;
     sdb_status status;
@@ -157,7 +159,12 @@ sdb_status sdb__writes_spill(struct write_set *w)
     ranges = s->range_count;
     runs = s->run_count;
     status = sdb__writes_revive(w, &revived);
-    if (status == SDB_OK) status = write_run(w);
+    if (status == SDB_OK) status = sdb__writes_list_undone(w, &revived, &undone);
+    if (status == SDB_OK) {
+        sdb__writes_forget(w, &undone);
+        status = write_run(w);
+    }
+    sdb__writes_undone_done(w, &undone);
     sdb__writes_revive_done(w, &revived);
     TRY(status);
     status = add_ranges(w);
@@ -188,7 +195,7 @@ sdb_status sdb__writes_settle_spilled(struct write_set *w)
     w->mark_count = 0;
     if (w->count > w->spilled) TRY(sdb__writes_spill(w));
     sdb__writes_empty(w);
-    TRY(sdb__spill_finish(w->spill, &totals));
+    TRY(sdb__spill_finish(w->spill, &w->forgetting, &totals));
     w->count = w->spilled = totals.ops;
     w->bytes = totals.bytes;
     w->large = totals.large;

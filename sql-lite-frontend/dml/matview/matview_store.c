@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_hook.h"
+#include "index/kv/writeset/forgetting.h"
 #include "index/model/model.h"
 
 enum {
@@ -262,6 +263,7 @@ static struct own_deltas *find_own_deltas(const struct matview_writer *w)
     *own = (struct own_deltas){.hook = {w->model, .notify = free_own_deltas},
                                .id = sdb__model_next_id(w->model)};
     sdb__txn_hook_add(w->txn, &own->hook);
+    sdb__txn_keep_deletions(w->txn);
     return own;
 }
 

@@ -5,6 +5,7 @@
 #include "index/kv/share/share_guest.h"
 #include "index/model/model.h"
 #include "index/kv/share/share_guest.h"
+#include "index/kv/core/txn_state.h"
 #include "tests/index/share/share_fixture.h"
 
 /* Whose transaction is open at the change. */
@@ -298,6 +299,26 @@ START_TEST(guest_sees_a_large_commit_whole)
 }
 END_TEST
 
+/* The owner changes between two rounds. Row 1 is the only one that the snapshot has. */
+START_TEST(writer_forgets_the_rows_that_it_has_replaced)
+{
+    const char *replace = "REPLACE INTO t SELECT value % 10, value FROM generate_series(1, 10000)";
+
+    open_writers(_i, "CREATE TABLE t(k UNIQUE, v); INSERT INTO t VALUES (3, 0)");
+    share_run(the.sql, "BEGIN; UPDATE t SET v = -1");
+    share_run(the.sql, replace);
+    change_owner(_i);
+    share_run(the.sql, replace);
+    struct write_set *writes = &sdb_sql_txn(the.sql)->writes;
+
+    OK(sdb__writes_settle(writes));
+    ck_assert_uint_lt(writes->count, 2500);
+    share_run(the.sql, "COMMIT");
+    ck_assert_int_eq(share_number(the.other, "SELECT sum(v - 9990) FROM t NOT INDEXED"), 55);
+    close_writers();
+}
+END_TEST
+
 TCase *share_writer_case(void)
 {
     TCase *tcase = share_case("writers");
@@ -311,6 +332,7 @@ TCase *share_writer_case(void)
     tcase_add_loop_test(tcase, maintenance_step_is_no_conflict_after_the_change, 0,
                         2 * WRITER_KINDS);
     tcase_add_loop_test(tcase, deposed_owners_writer_spills_elsewhere, 0, 2);
+    tcase_add_loop_test(tcase, writer_forgets_the_rows_that_it_has_replaced, 0, WRITER_KINDS);
     tcase_add_test(tcase, transactions_outlast_a_primary);
     tcase_add_loop_test(tcase, guest_sees_a_large_commit_whole, 0, 2);
     tcase_add_test(tcase, failed_hand_over_ends_no_other_transaction);

@@ -162,9 +162,24 @@ static bool read_own_changes(const struct change_context *c)
     return check_get(c->view, index);
 }
 
+/* Puts keys and deletes them a little later, so that the write set forgets the new ones. */
+static bool pass_through_keys(struct change_context *c)
+{
+    const unsigned count = c->model->key_count;
+    const uint64_t first = sim_below(count), lag = sim_scale(0, 100), end = sim_scale(20, 400);
+
+    for (uint64_t i = 0; i < end; i++)
+        if (!change_key(c, (unsigned)((first + i) % count), put) ||
+            (i >= lag && !change_key(c, (unsigned)((first + i - lag) % count), delete_key)))
+            return false;
+    sim_count("queues in one transaction");
+    return read_own_changes(c);
+}
+
 /* Changes a few keys so often that the write set is compacted. */
 static bool rewrite_keys(struct change_context *c, bool merges)
 {
+    if (sim_one_in(2)) return pass_through_keys(c);
     const uint64_t first = sim_below(c->model->key_count), width = sim_scale(1, 8);
     const bool reads = !c->version->is_blind && sim_one_in(2);
 
