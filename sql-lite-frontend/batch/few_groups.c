@@ -91,6 +91,7 @@ static sdb_status accumulate_few(struct few_grouper *g, const struct group_input
     struct accumulator_input in = {g->context, args, all, b->rank};
     uint16_t rows[FEW_ROWS_MAX];
 
+    assert(g->buffers || (input->filter == NO_COLUMN && !input->arg_count));
     if (input->filter != NO_COLUMN) {
         few_rows_gather(b->few, b->first, (unsigned)input->filter, all, g->buffers, args);
         sdb__vector_filter_truth(args, true, &in.selection, rows);

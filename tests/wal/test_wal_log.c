@@ -143,30 +143,15 @@ START_TEST(no_zeros_are_written_where_a_large_body_is_about_to_be)
 
     f.segment_bytes = 1 << 20;
     fixture_begin(&f);
-    fixture_add(&f, body);
-    fixture_sync(&f);
-    sdb__io_stats(f.io, &stats);
-    ck_assert_uint_ge(stats.written_bytes, all);
-    ck_assert_uint_le(stats.written_bytes, all + first + 4 * WAL_SEGMENT_HEADER);
-    fixture_replay_all(&f, 0);
-}
-END_TEST
-
-START_TEST(small_records_before_a_large_body_cause_no_zeroing)
-{
-    const uint64_t body = 2200000, first = 262144, all = first + 2 * 1048576;
-    struct io_stats stats;
-
-    f.segment_bytes = 1 << 20;
-    fixture_begin(&f);
-    for (int i = 0; i < 20; i++) {
+    for (int i = 0; _i && i < 20; i++) { /* these are stored through the map */
         fixture_add(&f, 50);
         OK(sdb__wal_flush(f.wal, sdb__wal_end(f.wal)));
     }
-    ck_assert(f.wal->storing);
+    ck_assert_int_eq(f.wal->storing, _i);
     fixture_add(&f, body);
     fixture_sync(&f);
     sdb__io_stats(f.io, &stats);
+    ck_assert_uint_ge(stats.written_bytes, all - (uint64_t)_i * WAL_SEGMENT_HEADER);
     ck_assert_uint_le(stats.written_bytes, all + first + 4 * WAL_SEGMENT_HEADER);
     fixture_replay_all(&f, 0);
 }
@@ -679,8 +664,7 @@ int main(void)
     tcase_add_test(t, segments_double_up_to_the_limit);
     tcase_add_test(t, segments_stay_small_beside_a_short_log);
     tcase_add_test(t, a_large_body_gets_a_segment_that_holds_it);
-    tcase_add_test(t, no_zeros_are_written_where_a_large_body_is_about_to_be);
-    tcase_add_test(t, small_records_before_a_large_body_cause_no_zeroing);
+    tcase_add_loop_test(t, no_zeros_are_written_where_a_large_body_is_about_to_be, 0, 2);
     tcase_add_test(t, small_records_between_large_ones_cause_no_zeroing);
     tcase_add_test(t, empty_log_replays_to_nothing);
     tcase_add_test(t, prepared_empty_segment_is_the_end);
