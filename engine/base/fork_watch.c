@@ -13,7 +13,10 @@
 #include <stddef.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/process_version.h"
 #include "engine/platform/os.h"
+
+_Atomic uint64_t sdb__process_version;
 
 enum { SECTION_POLL_NS = 50000 };
 
@@ -47,6 +50,7 @@ static void in_child(void)
 {
     sdb__os_locks_after_fork(true);
     depth++;
+    (void)process_version_raise();
     for (struct fork_watch *watch = list.next; watch != &list; watch = watch->next)
         watch->in_child(watch->context);
     after_fork();

@@ -28,6 +28,7 @@
 
 #include <stdatomic.h>
 
+#include "engine/base/mem.h"
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pager.h"
 #include "engine/pager/readahead.h"
@@ -105,6 +106,14 @@ struct btree_expected {
 };
 void sdb__btree_expect_keys(const struct btree *tree, const struct bytes *keys, unsigned count,
                             struct btree_expected *out_places);
+/*
+ * Copies a value that is in its leaf, has no expiry and is not empty to `to`, if it fits. It takes
+ * no latch. After BTREE_NOT_COPIED, sdb__btree_get_expected can start at *out_place, which is
+ * always set.
+ */
+enum btree_copy { BTREE_COPIED, BTREE_ABSENT, BTREE_NOT_COPIED };
+enum btree_copy sdb__btree_copy(const struct btree *tree, struct bytes key, struct buffer *to,
+                                struct btree_expected *out_place);
 SDB_MUST_USE sdb_status sdb__btree_get_expected(const struct btree *tree,
                                                 const struct btree_expected *place,
                                                 struct bytes key, btree_visit_fn visit,

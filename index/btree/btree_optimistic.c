@@ -16,6 +16,7 @@
 #include <stdalign.h>
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/btree/btree_inner.h"
@@ -55,8 +56,9 @@ look_at(const struct btree *tree, uint64_t id, const struct optimistic *parent,
 }
 
 /* Goes down to the page for `key` at level `stop`, or to the root if that is lower. */
-static bool descend(const struct btree *tree, uint64_t root, struct bytes key, bool before,
-                    unsigned stop, struct absent absent, struct optimistic *out)
+static INLINE bool descend_inline(const struct btree *tree, uint64_t root, struct bytes key,
+                                  bool before, unsigned stop, struct absent absent,
+                                  struct optimistic *out)
 {
     struct optimistic at, child;
     struct node n;
@@ -78,6 +80,40 @@ static bool descend(const struct btree *tree, uint64_t root, struct bytes key, b
     if (!absent.missing) sdb__optimistic_count(tree->pager, top - level + 1);
     *out = at;
     return true;
+}
+
+static bool descend(const struct btree *tree, uint64_t root, struct bytes key, bool before,
+                    unsigned stop, struct absent absent, struct optimistic *out)
+{
+    return descend_inline(tree, root, key, before, stop, absent, out);
+}
+
+enum btree_copy sdb__btree_copy(const struct btree *tree, struct bytes key, struct buffer *to,
+                                struct btree_expected *out_place)
+{
+    struct optimistic *leaf = &out_place->leaf;
+    enum node_kind kind;
+    bool found;
+
+    if (tree->plain || key.size > btree_key_most(sdb__pager_page_size(tree->pager)) ||
+        !descend_inline(tree, tree->root, key, false, 0, (struct absent){0}, leaf)) {
+        leaf->id = PAGE_NONE;
+        return BTREE_NOT_COPIED;
+    }
+    const struct node n = seen_node(tree, leaf);
+    const unsigned slot = sdb__node_search(n, key, &found);
+
+    out_place->slot = found ? slot : NO_GUESS;
+    if (!found)
+        return sdb__btree_holds(n, key, false) && sdb__optimistic_holds(tree->pager, leaf)
+                   ? BTREE_ABSENT : BTREE_NOT_COPIED;
+    const struct bytes payload = node_payload(n, slot, &kind);
+
+    if (kind != NODE_INLINE || !payload.size || payload.size > to->capacity)
+        return BTREE_NOT_COPIED;
+    memcpy(to->data, payload.data, payload.size);
+    to->size = payload.size;
+    return sdb__optimistic_holds(tree->pager, leaf) ? BTREE_COPIED : BTREE_NOT_COPIED;
 }
 
 bool sdb__btree_see_leaf(const struct btree *tree, struct bytes key, bool before, uint8_t *room,

@@ -218,11 +218,35 @@ unsigned sdb__node_guess(struct node n, struct bytes key)
     return search_heads(n, node_head(key), 0, node_count(n));
 }
 
+/*
+ * sdb__node_route for a key of 8 bytes, such as a rowid, in an inner node without a prefix. Heads
+ * mostly tie there, so it compares 8 bytes at once. A child's id follows each key, so they exist.
+ */
+static unsigned route_word(struct node n, uint64_t word, bool before)
+{
+    const size_t size_below = sizeof word + !before; /* of a key with that word that is passed */
+    unsigned at = 0;
+
+    for (unsigned count = node_count(n); count > 1;) {
+        const unsigned half = count / 2;
+        const struct bytes s = node_suffix(n, at + half);
+        const uint64_t all = node_word((struct bytes){s.data, sizeof word});
+        const uint64_t own = s.size < sizeof word ? all & ~(UINT64_MAX >> 8 * s.size) : all;
+
+        at += half & -(unsigned)((own < word) | ((own == word) & (s.size < size_below)));
+        count -= half;
+    }
+    return at;
+}
+
 unsigned sdb__node_route(struct node n, struct bytes key, bool before)
 {
     bool found;
-    unsigned i = sdb__node_search(n, key, &found);
+    unsigned i;
 
+    if (key.size == sizeof(uint64_t) && !node_prefix_size(n) && node_level(n))
+        return route_word(n, node_word(key), before);
+    i = sdb__node_search(n, key, &found);
     if (found && !before) return i;
     return i ? i - 1 : 0;
 }

@@ -205,7 +205,7 @@ static sdb_status enter(struct sdb_sql *sql, int place)
     d->is_counted = !d->is_readonly;
     is_first = d->is_counted && atomic_fetch_add(&d->counters->writers, 1) == 0 &&
                !sdb__db_has_other_writers(d->db) && !sdb__db_has_prepared(d->db);
-    sql->attached++;
+    session_expire_schema(sql);
     if (place >= DATABASE_ATTACHED)
         TRY(sdb__secure_delete_set(sql, place, sql->databases[DATABASE_MAIN].secure_delete));
     TRY(join(sql, place));
@@ -250,7 +250,7 @@ static sdb_status leave(struct sdb_sql *sql, int place)
     sdb_txn_abort(sql->txns[place]);
     sql->txns[place] = NULL;
     sql->databases[place] = (struct database){0};
-    sql->attached++;
+    session_expire_schema(sql);
     undo_enter(sql, &d);
     sdb__exclusion_free(d.db, d.exclusion);
     sdb__mem_free(sql->allocator, d.name);
@@ -400,7 +400,7 @@ sdb_status sdb_sql_replace(sdb_sql *sql, const char *database, sdb_db *db)
     sdb__samples_free(sql->samples, sql->allocator);
     sql->samples = NULL;
     sql->last_changer = NULL;
-    sql->settings++;
+    session_expire_plans(sql);
     *d = (struct database){.name = old.name, .db = db, .durability = old.durability,
                            .is_extra = old.is_extra, .cache_bytes = old.cache_bytes};
     status = enter(sql, place);
@@ -409,7 +409,7 @@ sdb_status sdb_sql_replace(sdb_sql *sql, const char *database, sdb_db *db)
 
         *d = old;
         undo_enter(sql, &refused);
-        sql->attached++;
+        session_expire_schema(sql);
         ASIDE(sdb__session_look(sql));
         return status;
     }

@@ -379,6 +379,7 @@ sdb_status sdb_blob_open(sdb_sql *sql, const char *database, const char *table, 
         *out_blob = sql->blobs = b;
     else
         free_blob(b);
+    session_changed(sql);
     return status;
 }
 
@@ -389,6 +390,7 @@ sdb_status sdb_blob_close(sdb_blob *blob)
 
     if (!blob || session_is_inherited(blob->sql)) return SDB_OK;
     status = leave_row(blob);
+    session_changed(blob->sql);
     for (at = &blob->sql->blobs; *at != blob;) at = &(*at)->next;
     *at = blob->next;
     free_blob(blob);

@@ -17,7 +17,7 @@ sdb_status sdb_sql_set_limit(sdb_sql *sql, sdb_limit which, uint64_t most)
         return FAIL(SDB_INVALID, "sdb_sql_set_limit: %d is not a valid sdb_limit", (int)which);
     sdb__limits_init(highest);
     if (most > highest[which]) most = highest[which];
-    if (most != sql->limits[which]) sql->settings++;
+    if (most != sql->limits[which]) session_expire_plans(sql);
     sql->limits[which] = (uint32_t)most;
     return SDB_OK;
 }

@@ -12,7 +12,7 @@
 #include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/exec/inherited.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/api/stmt_checks.h"
 #include "sql-lite-frontend/types/type_param.h"
 
 sdb_status sdb__params_begin(struct sdb_stmt *stmt)
@@ -48,6 +48,7 @@ void sdb__params_clear(struct sdb_stmt *stmt)
         stmt->run.params[i] = value_null();
         stmt->param_types[i].bound = (struct bound_type){.storage = VALUE_NULL};
     }
+    stmt->has_new_types = true;
 }
 
 void sdb__params_begin_plan(struct sdb_stmt *stmt)
@@ -105,7 +106,8 @@ static INLINE sdb_status fill_slot(struct sdb_stmt *stmt, unsigned slot, struct 
     return SDB_OK;
 }
 
-static INLINE sdb_status bind(struct sdb_stmt *stmt, unsigned number, struct value value)
+/* The next execution compares the plan with the parameter's type. */
+static APART sdb_status bind_new_type(struct sdb_stmt *stmt, unsigned number, struct value value)
 {
     TRY(session_check_process(stmt->sql));
     if (stmt->state == STMT_ROWS)
@@ -116,7 +118,20 @@ static INLINE sdb_status bind(struct sdb_stmt *stmt, unsigned number, struct val
                     stmt->run.param_count);
     TRY(fill_slot(stmt, number - 1, value));
     stmt->param_types[number - 1].bound = (struct bound_type){.storage = value.type};
+    stmt->has_new_types = true;
     return SDB_OK;
+}
+
+static INLINE sdb_status bind(struct sdb_stmt *stmt, unsigned number, struct value value)
+{
+    if (SELDOM(!stmt_is_checked(stmt) || stmt->state == STMT_ROWS ||
+               number - 1 >= stmt->run.param_count))
+        return bind_new_type(stmt, number, value);
+    const struct bound_type *bound = &stmt->param_types[number - 1].bound;
+
+    if (SELDOM(bound->storage != value.type || bound->type || bound->nested.nested))
+        return bind_new_type(stmt, number, value);
+    return fill_slot(stmt, number - 1, value);
 }
 
 sdb_status sdb__stmt_bind_typed(struct sdb_stmt *stmt, unsigned number, struct value plain,
@@ -128,6 +143,7 @@ sdb_status sdb__stmt_bind_typed(struct sdb_stmt *stmt, unsigned number, struct v
 
     TRY(bind(stmt, number, plain));
     if (!type) return SDB_OK;
+    stmt->has_new_types = true;
     bound = &stmt->param_types[number - 1].bound;
     status = fill_slot(stmt, stmt->run.param_count + number - 1, typed);
     if (status != SDB_OK) { /* without its type, the value could mean something else */
@@ -154,6 +170,7 @@ sdb_status sdb__stmt_copy_binding(const struct sdb_stmt *from, struct sdb_stmt *
     assert(number >= 1 && number <= from->run.param_count);
     TRY(sdb__stmt_bind_typed(to, number, *plain, plain[from->run.param_count],
                              from->param_types[number - 1].bound.type));
+    to->has_new_types = true;
     return sdb__param_set_nested(&to->param_types[number - 1],
                                  from->param_types[number - 1].bound.nested);
 }

@@ -7,7 +7,8 @@
  *   text. Scripts, whose texts come once, would only push the others out: a statement is kept when
  *   its text has been seen before. One that has a template (plan_template.h) is also in a list,
  *   which is searched first, and all texts that match it count as the same.
- * Invariants: I1 a statement is the program's or the cache's (`is_cached`), never both. I2 one is
+ * Invariants: I1 a statement is the program's or the cache's (`is_cached`), never both. Its
+ *   entry stays while the program has it, so that reuse changes nothing in the cache. I2 one is
  *   given out only as preparing would make it: for this schema and these settings, and without
  *   values for its parameters. I3 a connection with an authorizer, which has to be asked each time,
  *   keeps none, unless its use guard sets `caches_plans`.
@@ -53,6 +54,7 @@ static void drop_plan(void *context, void *value)
 
     (void)context;
     unlist_template(s->template);
+    s->entry_bytes = 0;
     if (s->is_cached) sdb__stmt_destroy(s);
 }
 
@@ -87,9 +89,24 @@ static sdb_slice key_of(const char *text, size_t size)
     return (sdb_slice){text, end && text[end - 1] == ';' ? end : size};
 }
 
-static void remove_plan(const struct plans *plans, const struct sdb_stmt *s)
+static sdb_slice entry_key(const struct sdb_stmt *s)
 {
-    (void)sdb_cache_del(plans->cache, (sdb_slice){s->text, s->size});
+    return s->template ? (sdb_slice){s->template->text, s->template->size}
+                       : (sdb_slice){s->text, s->size};
+}
+
+void sdb__plans_remove(struct sdb_stmt *stmt)
+{
+    if (stmt->entry_bytes) (void)sdb_cache_del(stmt->sql->plans.cache, entry_key(stmt));
+}
+
+/* Transaction control has no plan and is not counted, but parsing it costs more than running it. */
+static bool controls_txn(const struct sdb_stmt *s)
+{
+    const struct statement *statement = s->parse.statement;
+
+    return statement && statement->kind >= STATEMENT_BEGIN &&
+           statement->kind <= STATEMENT_ROLLBACK_TO;
 }
 
 static sdb_status find_template(struct plans *plans, const char *text, size_t size,
@@ -106,7 +123,7 @@ static sdb_status find_template(struct plans *plans, const char *text, size_t si
         if (template_may_match(t, start))
             status = sdb__template_match(t, start, start.size == size, out_size);
         if (status != SDB_END) return status;
-        if (++count >= TEMPLATES_MAX) remove_plan(plans, t->stmt);
+        if (++count >= TEMPLATES_MAX) sdb__plans_remove(t->stmt);
     }
     return SDB_NOTFOUND;
 }
@@ -122,14 +139,14 @@ static sdb_status find_text(const struct plans *plans, const char *text, size_t 
     *out_stmt = cached->value;
     *out_size = (*out_stmt)->size;
     sdb_cache_unpin(plans->cache, cached);
-    return (*out_stmt)->template ? SDB_NOTFOUND : SDB_OK;
+    return (*out_stmt)->template || !(*out_stmt)->is_cached ? SDB_NOTFOUND : SDB_OK;
 }
 
 static bool is_usable(const struct sdb_stmt *s, bool ignores_dialect)
 {
     return stmt_is_current(s) && !sdb__planner_outgrown(&s->planner) &&
            !(s->template && sdb__planner_has_resized_table(&s->planner)) &&
-           s->ignores_dialect == ignores_dialect;
+           s->ignores_dialect == ignores_dialect && !(s->sql->guard.fn && controls_txn(s));
 }
 
 sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size, bool ignores_dialect,
@@ -144,7 +161,7 @@ sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size, b
     if (status == SDB_NOTFOUND) status = find_text(&sql->plans, text, size, &s, &used);
     if (status != SDB_OK) return status;
     s->is_cached = false;
-    remove_plan(&sql->plans, s);
+    unlist_template(s->template);
     status = sdb__session_look(sql);
     if (status == SDB_OK && !is_usable(s, ignores_dialect)) status = SDB_NOTFOUND;
     if (status == SDB_OK && s->template) status = sdb__stmt_set_text(s, text, used);
@@ -152,7 +169,7 @@ sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size, b
         sdb__stmt_destroy(s);
         return status;
     }
-    sql_count(&sql->databases[DATABASE_MAIN].counters->plan_hits);
+    if (!controls_txn(s)) sql_count(&sql->databases[DATABASE_MAIN].counters->plan_hits);
     *out_stmt = s;
     return SDB_OK;
 }
@@ -191,7 +208,7 @@ static uint64_t bytes_of(const struct sdb_stmt *s)
     return bytes;
 }
 
-static sdb_status keep(struct sdb_sql *sql, struct sdb_stmt *s)
+static sdb_status add_entry(struct sdb_sql *sql, struct sdb_stmt *s, uint64_t bytes)
 {
     sdb_cache_options options = SDB_CACHE_OPTIONS_INIT;
 
@@ -199,14 +216,36 @@ static sdb_status keep(struct sdb_sql *sql, struct sdb_stmt *s)
     options.policy = SDB_CACHE_LRU;
     options.parts = 1;
     options.drop = drop_plan;
+    sdb__plans_remove(s);
     if (!sql->plans.cache) TRY(sdb_cache_new(sql->allocator, &options, &sql->plans.cache));
+    s->entry_bytes = bytes;
+    const sdb_status status = sdb_cache_put(sql->plans.cache, entry_key(s), s, bytes, 0, NULL);
+
+    if (status != SDB_OK) s->entry_bytes = 0;
+    return s->entry_bytes ? SDB_OK : SDB_END; /* one that is too large is dropped at once */
+}
+
+static sdb_status keep(struct sdb_sql *sql, struct sdb_stmt *s)
+{
+    /* The cache does not see a template's hits. Adding it again now and then keeps it recent. */
+    enum { REFRESH_EACH = 16 };
+
     if (!MUTANT(kept_plan_has_its_parameters)) sdb__params_clear(s);
-    if (s->template) {
-        TRY(sdb__template_seal(s->template));
-        list_template(&sql->plans, s->template);
-    }
+    if (s->template) TRY(sdb__template_seal(s->template));
+    const uint64_t bytes = bytes_of(s);
+
+    if (bytes != s->entry_bytes || (s->template && ++s->reuses % REFRESH_EACH == 0))
+        TRY(add_entry(sql, s, bytes));
+    if (s->template) list_template(&sql->plans, s->template);
     s->is_cached = true;
-    return sdb_cache_put(sql->plans.cache, (sdb_slice){s->text, s->size}, s, bytes_of(s), 0, NULL);
+    return SDB_OK;
+}
+
+static bool may_keep(const struct sdb_stmt *s)
+{
+    if (s->may_be_cached) return true;
+    return s->is_planned && controls_txn(s) && !s->sql->guard.fn && !s->language &&
+           !s->is_untrusted && !s->parse.statement->explain && !s->parse.statement->analyze;
 }
 
 void sdb__plans_give(struct sdb_stmt *s)
@@ -214,13 +253,11 @@ void sdb__plans_give(struct sdb_stmt *s)
     struct sdb_sql *sql = s->sql;
     sdb_status status = SDB_END;
 
-    if (s->may_be_cached && sdb__plans_want(sql, s->size)) {
+    if (may_keep(s) && sdb__plans_want(sql, s->size)) {
         forget_old(sql);
         if (stmt_is_current(s) && s->parse.status == SDB_OK && !(s->changer && s->changer->merge) &&
-            ((s->template && s->template->text) || was_seen(&sql->plans, s)))
+            (s->entry_bytes || (s->template && s->template->text) || was_seen(&sql->plans, s)))
             ASIDE(status = keep(sql, s));
     }
-    if (status == SDB_OK) return;
-    unlist_template(s->template);
-    sdb__stmt_destroy(s);
+    if (status != SDB_OK) sdb__stmt_destroy(s);
 }

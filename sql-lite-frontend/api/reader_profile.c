@@ -190,7 +190,7 @@ void sdb__reader_profile_apply(const struct reader_profile *profile, sdb_sql *re
     if (!reader->pragmas.has_set_references) reader->pragmas.references = reader->is_standard;
     memcpy(reader->limits, profile->limits, sizeof reader->limits);
     reader->options.memory_bytes = profile->memory_bytes;
-    reader->settings++;
+    session_expire_plans(reader);
 }
 
 bool sdb__reader_profile_admits(const sdb_stmt *stmt)

@@ -22,6 +22,7 @@
 #include "index/kv/core/erasure.h"
 #include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/api/clean_backup.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/exec/blob_value.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/pragma/catalog.h"
@@ -176,6 +177,7 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     if (sdb_is_inherited(db)) return fail_inherited();
     sql = sdb__mem_zalloc(sdb__db_allocator(db), 1, sizeof *sql);
     if (!sql) return SDB_NOMEM;
+    sql->version = 1;
     sql->own_allocator = *sdb__db_allocator(db);
     sql->allocator = sql->collations.arena.allocator = &sql->own_allocator;
     sql->spares = SPARE_BLOCKS_INIT;
@@ -269,6 +271,16 @@ const char *sdb_sql_database(const sdb_sql *sql, unsigned number, sdb_db **out_d
     return NULL;
 }
 
+uint64_t *sdb__sql_version(sdb_sql *sql)
+{
+    return &sql->version;
+}
+
+bool sdb__sql_is_in_begin(const sdb_sql *sql)
+{
+    return sql->is_explicit;
+}
+
 size_t sdb_sql_wrong_at(const sdb_sql *sql)
 {
     return sql->wrong_at;
@@ -288,7 +300,7 @@ void sdb_sql_on_progress(sdb_sql *sql, int (*fn)(void *context), void *context)
 void sdb_sql_on_row(sdb_sql *sql, sdb_row_change_fn fn, void *context)
 {
     /* A hook can see the order of rows. */
-    if (fn && !sql->hooks.row && session_has_sqlite_order(sql)) sql->settings++;
+    if (fn && !sql->hooks.row && session_has_sqlite_order(sql)) session_expire_plans(sql);
     sql->hooks.row = fn;
     sql->hooks.row_context = context;
 }
@@ -333,6 +345,7 @@ static void end(struct sdb_sql *sql)
     sql->last_changer = NULL;
     sql->defer_references = sql->is_explicit = false;
     sql->migration.dump = (struct dump_state){0};
+    session_changed(sql);
     free_marks(sql, NULL);
     sdb__pending_undo(sql, (struct pending_mark){0});
 }
@@ -402,13 +415,34 @@ static sdb_status begin(struct sdb_sql *sql, bool serializable, bool by_savepoin
 {
     sdb_status status;
 
-    sql->schema_stirred = 0;
+    session_doubt_schema(sql);
     sql->serializable = serializable;
     sdb__uncommitted_reset(sql);
     status = sdb__txns_begin(sql, sdb__session_writing(sql), sql->txns);
     if (status != SDB_OK) sql->serializable = false;
     sql->txn_by_savepoint = by_savepoint;
     sql->is_explicit = status == SDB_OK;
+    return status;
+}
+
+static sdb_status check_interrupt(void *sql)
+{
+    return atomic_load(&((struct sdb_sql *)sql)->watch.interrupted)
+               ? FAIL(SDB_CANCELLED, "interrupted") : SDB_OK;
+}
+
+sdb_status sdb__sql_begin(sdb_sql *sql)
+{
+    TRY(session_check_process(sql));
+    /* The statement reports the first, and has work to do before the transaction for the others. */
+    if (session_is_open(sql) || sql->blobs || !sql->schema || sql->schema->stale_entries)
+        return sdb_sql_exec(sql, "BEGIN", NULL, NULL);
+    if (!sql->running) session_begin_statement(sql);
+    const struct priority_watch outer =
+        sdb__priority_watch((struct priority_watch){check_interrupt, sql});
+    const sdb_status status = begin(sql, false, false);
+
+    (void)sdb__priority_watch(outer);
     return status;
 }
 

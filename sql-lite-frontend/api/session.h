@@ -23,6 +23,8 @@ SDB_MUST_USE sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, s
                                         bool ignores_dialect, struct sdb_stmt **out_stmt);
 /* Takes one that is stopped, and not in sql->stmts: to keep it, or to destroy it. */
 void sdb__plans_give(struct sdb_stmt *stmt);
+/* Removes the entry of a statement that is in use, if it has one, before its plan changes. */
+void sdb__plans_remove(struct sdb_stmt *stmt);
 void sdb__plans_done(struct sdb_sql *sql);
 /* Frees such a one (stmt.c). */
 void sdb__stmt_destroy(struct sdb_stmt *stmt);

@@ -107,9 +107,9 @@ static sdb_status renew_if_stale(struct sdb_sql *sql, int place, int starting)
     d->begun_commits = commits;
     d->begun_version = version;
     d->seen_commits = commits + sdb__txn_foreign_commits(txn);
-    if (d->epoch != sdb__txn_epoch(txn)) sql->attached++;
+    if (d->epoch != sdb__txn_epoch(txn)) session_expire_schema(sql);
     d->epoch = sdb__txn_epoch(txn);
-    sql->schema_stirred = 0;
+    session_doubt_schema(sql);
     return SDB_OK;
 }
 
@@ -215,16 +215,24 @@ sdb_status sdb_sql_admit(sdb_sql *sql, const sdb_db *db, sdb_use use)
     return status == SDB_END ? SDB_OK : status;
 }
 
+static inline bool may_read_now(const struct sdb_sql *sql, int place)
+{
+    const struct database *d = &sql->databases[place];
+
+    if (session_is_open(sql)) return has_begun_reading(sql, place);
+    return d->db && !d->is_exclusive && sdb__exclusion_check(d->db, false) == SDB_OK;
+}
+
 int sdb_stmt_is_admitted(const sdb_stmt *stmt)
 {
     const struct sdb_sql *sql = stmt->sql;
-    const struct database *d = &sql->databases[DATABASE_MAIN];
 
-    if (stmt->parse.statement->kind != STATEMENT_SELECT || is_writing_select(stmt) ||
-        !session_has_only_main(sql))
-        return false;
-    if (session_is_open(sql)) return has_begun_reading(sql, DATABASE_MAIN);
-    return !d->is_exclusive && sdb__exclusion_check(d->db, false) == SDB_OK;
+    if (stmt->parse.statement->kind != STATEMENT_SELECT || is_writing_select(stmt)) return false;
+    if (session_has_only_main(sql)) return may_read_now(sql, DATABASE_MAIN);
+    for (int place = 0; place < DATABASES_MOST; place++)
+        if (place != DATABASE_TEMP && reads_database(stmt, place) && !may_read_now(sql, place))
+            return false;
+    return stmt_is_current(stmt);
 }
 
 sdb_status sdb_sql_begin_write(sdb_sql *sql, const sdb_db *db)

@@ -6,6 +6,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/write_order.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/resolve/real_digits.h"
@@ -91,6 +92,27 @@ int64_t sdb_stmt_int(const sdb_stmt *stmt, unsigned column)
 double sdb_stmt_real(const sdb_stmt *stmt, unsigned column)
 {
     return sdb__value_double(stmt_value_at(stmt, column));
+}
+
+unsigned sdb__stmt_values(const sdb_stmt *stmt, unsigned first, struct value *out, unsigned most)
+{
+    const unsigned left = stmt->column_count - first, count = left < most ? left : most;
+
+    assert(stmt->state == STMT_ROWS && first <= stmt->column_count);
+    if (!stmt->rows || stmt->kept) {
+        for (unsigned i = 0; i < count; i++) out[i] = stmt->present[first + i];
+        return count;
+    }
+    const struct binding *from = stmt->rows->bindings + first;
+    const unsigned row = stmt->row;
+
+    for (unsigned i = 0; i < count; i++) out[i] = from[i].values[row & from[i].mask];
+    return count;
+}
+
+bool sdb__stmt_is_on_only_row(const sdb_stmt *stmt)
+{
+    return stmt->state == STMT_ROWS && stmt->rows && stmt->rows->is_lookup;
 }
 
 sdb_slice sdb_stmt_text(sdb_stmt *stmt, unsigned column)

@@ -21,6 +21,7 @@
 
 void sdb__stmt_unplan(struct sdb_stmt *s)
 {
+    sdb__plans_remove(s);
     sdb__change_close(s->changer);
     sdb__change_done(s->changer);
     sdb__ops_done(s->planner.ops);
@@ -40,6 +41,7 @@ void sdb__stmt_unplan(struct sdb_stmt *s)
     s->columns = NULL;
     s->column_count = 0;
     s->is_planned = s->counts = false;
+    s->checked_version = 0;
 }
 
 /* A select's plan, and what its columns are called. */

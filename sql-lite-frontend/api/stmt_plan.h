@@ -39,9 +39,9 @@ bool sdb__plans_want(const struct sdb_sql *sql, size_t size);
 SDB_MUST_USE sdb_status sdb__stmt_set_text(struct sdb_stmt *s, const char *text, size_t size);
 /* Plans the parsed statement for sql->schema. */
 SDB_MUST_USE sdb_status sdb__stmt_plan(struct sdb_stmt *s);
-/* Parses and plans it again (stmt.c). */
+/* Parses and plans it again (stmt_checks.c). */
 SDB_MUST_USE sdb_status sdb__stmt_replan(struct sdb_stmt *s);
-/* Plans it again if it is not running and the types of its parameters have changed (stmt.c). */
+/* Plans it again if it is not running and the types of its parameters have changed. */
 SDB_MUST_USE sdb_status sdb__stmt_follow_params(struct sdb_stmt *stmt);
 /* Runs a statement of which is_attachment is true. `status` is that of beginning to read. */
 SDB_MUST_USE sdb_status sdb__stmt_attach(struct sdb_stmt *s, sdb_status status);

@@ -27,5 +27,6 @@ bool sdb__stmt_should_retry(struct sdb_stmt *s, sdb_status status, uint64_t effe
     if (!s->is_planned || s->language) return false;
     if (effects != s->sql->effects && !legacy(s->sql, LEGACY_REPEATED_CALLS)) return false;
     s->avoids_vectors = true;
+    s->checked_version = 0;
     return true;
 }

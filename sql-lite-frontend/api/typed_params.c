@@ -31,6 +31,7 @@ static sdb_status bind_nested(sdb_stmt *stmt, unsigned number, const char *name,
     TRY(sdb__nested_type_parse(arena, name, &type));
     TRY(sdb__typed_cast(arena, strict_of(STRICT_TEXT), type, &text));
     TRY(sdb__stmt_bind_typed(stmt, number, text, text, STRICT_NONE));
+    stmt->has_new_types = true;
     return sdb__param_set_nested(&stmt->param_types[number - 1], type);
 }
 

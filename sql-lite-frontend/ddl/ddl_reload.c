@@ -36,8 +36,8 @@ sdb_status sdb__ddl_reload(struct sdb_stmt *stmt)
     if (sql->schema->log.changes.size && sql->schema->attached == sql->attached) {
         sdb__session_calls.drop_plans(sql);
         if (is_exclusive(stmt)) {
-            if (!MUTANT(plan_outlives_schema_update)) sql->settings++;
-            sql->schema_stirred = 0;
+            if (!MUTANT(plan_outlives_schema_update)) session_expire_plans(sql);
+            session_doubt_schema(sql);
             TRY(sdb__schema_apply_log(sql->databases, stmt->run.txns, sql->schema));
         }
     }

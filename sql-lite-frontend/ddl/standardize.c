@@ -396,13 +396,13 @@ static sdb_status convert_unobserved(struct standardizer *z, bool is_dry)
     sql->hooks.row = NULL;
     sql->hooks.before_row = NULL;
     sql->pragmas.references = sql->pragmas.ignores_checks = false;
-    sql->settings++;
+    session_expire_plans(sql);
     sql->depth++;
     z->stmt->calls_method = true; /* allows nested definitions */
     status = convert_subjects(z, is_dry);
     z->stmt->calls_method = false;
     sql->depth--;
-    sql->settings++;
+    session_expire_plans(sql);
     sql->pragmas.references = checks_foreign_keys;
     sql->pragmas.ignores_checks = ignores_checks;
     sql->hooks = hooks;

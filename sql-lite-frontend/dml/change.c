@@ -9,6 +9,7 @@
  */
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
@@ -401,7 +402,7 @@ static sdb_status enter_row(struct changer *c, unsigned row)
     }
 }
 
-static sdb_status run_direct(struct changer *c, struct rowlist *returned)
+static APART sdb_status run_direct(struct changer *c, struct rowlist *returned)
 {
     sdb_status status;
 
@@ -520,7 +521,7 @@ static sdb_status run_listed(struct changer *c, struct rowlist *list, struct row
     return status == SDB_END ? SDB_OK : status;
 }
 
-static sdb_status delete_all(struct changer *c)
+static APART sdb_status delete_all(struct changer *c)
 {
     const struct table *table = c->writer->table;
     struct run *run = c->writer->eval.run;
@@ -554,7 +555,7 @@ static void empty_list(struct rowlist *list, struct run *run)
 }
 
 /* Those that have to be kept meanwhile. */
-static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
+static APART sdb_status run_kept(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
     struct rowlist *list = &changer->list;
@@ -575,6 +576,21 @@ static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
         status = run_listed(changer, list, returned);
     empty_list(list, run);
     return status;
+}
+
+/* The row of a lookup needs no list: nothing is read after it has been written. */
+static INLINE sdb_status run_lookup(struct changer *c, struct rowlist *returned)
+{
+    struct op *from = c->rows;
+
+    TRY(op_open(from));
+    const sdb_status status = op_next(from, 1);
+
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    assert(from->count == 1);
+    if (c->kind == STATEMENT_INSERT) return insert_row(c, from->bindings, 0, returned);
+    for (unsigned i = 0; i < from->width; i++) c->only_row[i] = from->bindings[i].values[0];
+    return change_row(c, c->only_row, returned);
 }
 
 sdb_status sdb__change_begin(struct changer *changer)
@@ -608,6 +624,7 @@ static sdb_status run_all(struct changer *changer, struct rowlist *returned)
     if (run->sql->bulk && sdb__bulk_is_for(run->sql->bulk, changer))
         return sdb__bulk_run(run->sql->bulk, changer);
     if (changer->is_all) return delete_all(changer);
+    if (changer->only_row) return run_lookup(changer, returned);
     return changer->is_direct ? run_direct(changer, returned) : run_kept(changer, returned);
 }
 
@@ -627,7 +644,9 @@ sdb_status sdb__change_run(struct changer *changer, struct rowlist *returned)
     sdb_status status = run_all(changer, returned);
 
     run->total_changes += run->changes; /* not before: total_changes() is of those that ended */
-    if (status == SDB_OK) sdb__uncommitted_add(run->sql, changer->writer->table, growth(changer));
+    const int64_t added = growth(changer);
+
+    if (status == SDB_OK && added) sdb__uncommitted_add(run->sql, changer->writer->table, added);
     return status;
 }
 
@@ -636,6 +655,7 @@ void sdb__change_close(struct changer *changer)
     if (changer && changer->merge) sdb__merge_each_action(changer->merge, sdb__change_close);
     if (!changer || changer->merge) return;
     sdb__writer_rest(changer->writer);
+    if (!changer->writer->table->triggers) return;
     sdb__triggers_close(changer->triggers);
     sdb__triggers_close(changer->writer->removal);
     for (unsigned i = 0; i < changer->upsert_count; i++)

@@ -24,6 +24,7 @@ struct changer {
     bool compares_results;  /* VERIFY of only the index, or else the generated columns */
     bool is_joined;         /* FROM or USING: a row may come up several times */
     struct rowlist list;    /* the rows to change, unless is_direct; empty between executions */
+    struct value *only_row; /* if `rows` is a lookup, whose row is changed at once; else NULL */
     struct binding *joined; /* scratch for a row of that join */
     bool is_merge_action;
     bool sorts_by_key;      /* the rows that LIMIT has chosen are changed in key order */

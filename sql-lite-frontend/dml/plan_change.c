@@ -595,6 +595,12 @@ static bool may_clear_table(const struct planner *planner, const struct changer 
            sdb__method_can_clear(planner->run->sql, c->writer->table);
 }
 
+static bool changes_row_at_once(const struct changer *c)
+{
+    return c->rows && c->rows->is_lookup && c->kind <= STATEMENT_DELETE && !c->is_joined &&
+           !(c->set && c->set->is_ahead) && (c->kind != STATEMENT_INSERT || c->is_direct);
+}
+
 struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
                                  const struct statement *statement, struct select *outer,
                                  struct cells *cells)
@@ -662,7 +668,9 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     if (c->is_merge_action) sdb__writer_note_reads(c->writer, change->table);
     else sdb__change_plan_stand_ins(c, change->table);
     c->is_all = may_clear_table(planner, c, change);
-    return c;
+    if (!changes_row_at_once(c)) return c;
+    c->only_row = sdb__plan_alloc(planner, c->rows->width, sizeof *c->only_row);
+    return c->only_row ? c : NULL;
 }
 
 const struct select *sdb__change_returning(const struct changer *changer)

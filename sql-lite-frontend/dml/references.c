@@ -261,6 +261,7 @@ static sdb_status add_one(struct planner *planner, struct link link, bool of_chi
         !of_child && !link.is_mismatch &&
         sdb__schema_table(planner->schema, link.child->database, "sqlite_sequence") &&
         may_reach_trigger(planner->schema, link.child);
+    planner->uses_counters |= r->may_use_counters;
     for (unsigned i = 0; i < count && !link.is_mismatch; i++) {
         const struct key_type child = sdb__column_key_type(link_child_column(&link, i));
         const struct key_type parent = sdb__column_key_type(link_parent_column(&link, i));

@@ -112,7 +112,30 @@ static sdb_status check_expressions(struct writer *w)
     return SDB_OK;
 }
 
-sdb_status sdb__writer_validate(struct writer *w, bool *out_skip)
+static bool has_affinity(const struct value *value, unsigned affinity)
+{
+    if (affinity <= AFFINITY_BLOB || value->type == VALUE_BLOB) return true;
+    if (affinity == AFFINITY_REAL) return value->type == VALUE_REAL && value->r != 0;
+    return value->type == (affinity == AFFINITY_TEXT ? VALUE_TEXT : VALUE_INT);
+}
+
+/* Whether every value already has the form of its column, and is allowed there. */
+static bool has_final_values(const struct writer *w)
+{
+    const struct table *table = w->table;
+
+    for (unsigned i = 0; i < table->column_count; i++) {
+        const struct column *column = &table->columns[i];
+        const struct value *value = &w->row[i];
+
+        if (column->strict.type ||
+            (value->type == VALUE_NULL ? column->not_null : !has_affinity(value, column->affinity)))
+            return false;
+    }
+    return true;
+}
+
+static APART sdb_status convert_and_check(struct writer *w, bool *out_skip)
 {
     sdb_status status = sdb__writer_generate(w);
 
@@ -122,4 +145,13 @@ sdb_status sdb__writer_validate(struct writer *w, bool *out_skip)
     if (status == SDB_OK) status = check_expressions(w);
     *out_skip = status == SDB_END;
     return *out_skip ? SDB_OK : status;
+}
+
+sdb_status sdb__writer_validate(struct writer *w, bool *out_skip)
+{
+    *out_skip = false;
+    return w->generated_count || w->type_checks || w->table->checks ||
+                   w->eval.run->sql->pragmas.real_digits || w->keeps_old_results ||
+                   !has_final_values(w)
+               ? convert_and_check(w, out_skip) : SDB_OK;
 }

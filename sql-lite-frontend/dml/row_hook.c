@@ -14,7 +14,7 @@
 void sdb_sql_before_row(sdb_sql *sql, sdb_row_update_fn fn, void *context)
 {
     /* With a hook, DELETE must read each row. */
-    if (!fn != !sql->hooks.before_row) sql->settings++;
+    if (!fn != !sql->hooks.before_row) session_expire_plans(sql);
     sql->hooks.before_row = fn;
     sql->hooks.before_row_context = context;
 }

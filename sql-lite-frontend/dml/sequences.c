@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
@@ -217,7 +218,7 @@ static sdb_status open_planned_counters(const struct changer *top, const struct 
     return SDB_OK;
 }
 
-static sdb_status open_counters(const struct changer *top, const struct changer *changers)
+static APART sdb_status open_counters(const struct changer *top, const struct changer *changers)
 {
     struct buffer actions = {0};
     sdb_status status = open_planned_counters(top, changers, &actions);
@@ -231,7 +232,7 @@ static sdb_status open_counters(const struct changer *top, const struct changer 
     return status;
 }
 
-static sdb_status store_counter(const struct sequence_counter *c, const struct changer *top)
+static APART sdb_status store_counter(const struct sequence_counter *c, const struct changer *top)
 {
     struct writer *w = top->writer;
     struct stored_sequence stored;
@@ -254,7 +255,7 @@ sdb_status sdb__sequences_run(struct changer *changer, const struct changer *cha
 
     if (outer && sql->depth) return sdb__change_run(changer, returned); /* a foreign key action */
     sql->counters = &counters;
-    status = open_counters(changer, changers);
+    status = changer->writer->planner->uses_counters ? open_counters(changer, changers) : SDB_OK;
     if (status == SDB_OK) status = sdb__change_run(changer, returned);
     sql->counters = outer;
     while (counters) {

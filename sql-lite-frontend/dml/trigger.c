@@ -182,6 +182,7 @@ static sdb_status plan_deeper(struct triggers *t)
     planner->firing = t->again;
     status = plan_one(planner, t->writer, t->again->trigger, t->conflict, t->old, &t->deeper);
     planner->firing = before;
+    session_changed(planner->run->sql); /* the statement may be running, and its plan has grown */
     if (status != SDB_OK && planner->p->status == SDB_OK)
         planner->p->status = sdb__status_add(status, "trigger \"%s\"", t->again->trigger->name);
     return status;

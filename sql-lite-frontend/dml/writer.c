@@ -8,6 +8,7 @@
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/read/get.h"
 #include "engine/value/record.h"
 #include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/dml/method_write.h"
@@ -107,6 +108,7 @@ struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, stru
     w->planner = planner;
     w->table = table;
     planner->run->sql->locking.planned.writes |= 1u << table->database;
+    planner->uses_counters |= table->autoincrement;
     if (table->autoincrement)
         w->sequences = schema_use(planner->p, r->schema, table->database, "sqlite_sequence");
     w->width = source->column_count;
@@ -139,7 +141,7 @@ void sdb__writer_rest(struct writer *w)
 {
     sdb__arena_reset(&w->eval.texts);
     sdb__arena_reset(&w->other_texts);
-    sdb__keyset_done(&w->entered, w->eval.run);
+    if (w->entered.arena.allocator) sdb__keyset_done(&w->entered, w->eval.run);
     w->has_more = false;
 }
 
@@ -158,6 +160,7 @@ void sdb__writer_done(struct writer *w)
     sdb__buffer_done(a, &w->entry);
     sdb__buffer_done(a, &w->old_key);
     sdb__buffer_done(a, &w->other_key);
+    sdb__buffer_done(a, &w->other_record);
 }
 
 /* ---- keys --------------------------------------------------------------------------------- */
@@ -167,23 +170,12 @@ static sdb_slice slice(const struct buffer *b)
     return (sdb_slice){b->data, b->size};
 }
 
-static APART sdb_status encode_primary_key(struct writer *w, const struct value *row,
-                                           struct buffer *out)
+sdb_status sdb__writer_primary_key(struct writer *w, const struct value *row, struct buffer *out)
 {
     out->size = 0;
     for (unsigned i = 0; i < w->table->key_count; i++)
         TRY(stored_key_add(w->eval.run, w->table, w->table->keyspace, out, &w->table->key[i],
                            &row[w->table->key[i].column]));
-    return SDB_OK;
-}
-
-sdb_status sdb__writer_key(struct writer *w, const struct value *row, int64_t number,
-                           struct buffer *out)
-{
-    if (w->table->without_rowid) return encode_primary_key(w, row, out);
-    TRY(sdb__buffer_reserve(w->eval.run->allocator, out, ROW_NUMBER_SIZE));
-    put_row_number(out->data, number);
-    out->size = ROW_NUMBER_SIZE;
     return SDB_OK;
 }
 
@@ -197,10 +189,13 @@ static sdb_status read_other(struct writer *w, const bool *needs)
     const unsigned count = all->count;
     sdb_slice record;
 
-    TRY(sdb_get(writer_txn(w), w->table->keyspace, slice(&w->other_key), &record));
+    if (!w->other_record.data)
+        TRY(sdb__buffer_reserve(w->eval.run->allocator, &w->other_record, SMALL_RECORD_MAX));
+    TRY(sdb__get_into(writer_txn(w), w->table->keyspace, slice(&w->other_key), false,
+                      &w->other_record, &record));
     if (!sdb__record_get(record.data, record.size, all->wanted, count, all->missing, all->out))
         TRY(sdb__row_load(&row, record, all, &w->other_texts));
-    else
+    else if (record.data != w->other_record.data)
         for (unsigned i = 0; i < count; i++) TRY(sdb__value_keep(&w->other_texts, &w->other[i]));
     w->other[count] = w->table->without_rowid ? value_null()
                                               : value_int(get_row_number(w->other_key.data));
@@ -215,7 +210,8 @@ sdb_status sdb__writer_keep_other(struct writer *w, const struct value **out)
 
     if (!row) return SDB_NOMEM;
     memcpy(row, w->other, count * sizeof *row);
-    for (unsigned i = 0; i < count; i++) TRY(sdb__value_keep(&w->eval.texts, &row[i]));
+    for (unsigned i = 0; i < count; i++)
+        if (value_is_bytes(&row[i])) TRY(sdb__value_keep(&w->eval.texts, &row[i]));
     *out = row;
     return SDB_OK;
 }
@@ -473,12 +469,15 @@ static sdb_status put_row(struct writer *w, int64_t number, bool overwrites)
     return SDB_OK;
 }
 
-static void note_stays(struct writer *w, const struct value *old)
+/* Returns whether the entries of all indexes stay. */
+static INLINE bool note_stays(struct writer *w, const struct value *old)
 {
     unsigned at = 0;
+    bool all = true;
 
     for (const struct index *i = w->table->indexes; i; i = i->next)
-        w->stays[at++] = old && sdb__entry_stays(w, i, old);
+        all &= w->stays[at++] = old && sdb__entry_stays(w, i, old);
+    return all;
 }
 
 sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
@@ -516,7 +515,7 @@ sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
     if (status == SDB_OK && is_last) w->table->knows_last = true; /* also if that was replaced */
     if (status == SDB_OK) status = row_hook(w, NULL, w->row);
     if (status == SDB_OK) status = put_row(w, number, false);
-    if (w->conflict == CONFLICT_REPLACE) note_stays(w, NULL);
+    if (w->conflict == CONFLICT_REPLACE) (void)note_stays(w, NULL);
     TRY(status);
     if (w->views) TRY(sdb__matviews_add(w, false));
     w->eval.run->last_rowid = w->table->without_rowid ? w->eval.run->last_rowid : number;
@@ -544,7 +543,9 @@ static sdb_status moves(struct writer *w, sdb_slice key, int64_t number, bool *o
 
     *out_taken = false;
     TRY(sdb__writer_key(w, w->row, number, &w->key));
-    *out_moves = w->key.size != key.size || memcmp(w->key.data, key.data, key.size) != 0;
+    *out_moves = w->table->without_rowid
+                     ? w->key.size != key.size || memcmp(w->key.data, key.data, key.size) != 0
+                     : number != get_row_number(key.data);
     if (!*out_moves) return SDB_OK;
     status = sdb_get(writer_txn(w), w->table->keyspace, slice(&w->key), &value);
     *out_taken = status == SDB_OK;
@@ -590,8 +591,8 @@ sdb_status sdb__writer_update(struct writer *w, sdb_slice key, const struct valu
     struct value *given = w->table->rowid >= 0 ? &w->row[w->table->rowid] : &w->number;
     struct upsert *upserts = w->upserts, *ignored = NULL;
     int64_t number = 0;
-    bool skip, moved, taken, has_effects;
-    sdb_status status;
+    bool skip, moved, taken, has_effects = false;
+    sdb_status status = SDB_OK;
 
     *out_written = WRITTEN_NOTHING;
     if (!w->table->without_rowid) {
@@ -603,13 +604,14 @@ sdb_status sdb__writer_update(struct writer *w, sdb_slice key, const struct valu
     TRY(sdb__writer_validate(w, &skip));
     if (skip) return SDB_OK;
     TRY(moves(w, key, number, &moved, &taken));
-    note_stays(w, moved ? NULL : old);
-    w->upserts = NULL; /* what an upsert does is not upserted */
-    status = look_for_others(w, number, key, taken, &ignored, &has_effects);
-    w->upserts = upserts;
+    if (!note_stays(w, moved ? NULL : old) || moved || table_has_old_time_key(w->table)) {
+        w->upserts = NULL; /* what an upsert does is not upserted */
+        status = look_for_others(w, number, key, taken, &ignored, &has_effects);
+        w->upserts = upserts;
+    }
     if (status == SDB_OK)
         status = has_effects ? check_survives(w, key) : replace_row(w, key, old, number, moved);
-    note_stays(w, NULL);
+    (void)note_stays(w, NULL);
     if (status == SDB_OK) *out_written = has_effects ? WRITTEN_OUTDATED : WRITTEN_ROW;
     return status == SDB_END ? SDB_OK : status;
 }

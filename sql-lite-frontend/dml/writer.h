@@ -11,6 +11,7 @@
 
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/table_method.h"
 
 /* The row of an AUTOINCREMENT table in sqlite_sequence. */
@@ -51,6 +52,7 @@ struct writer {
     /* of the row that is in the way */
     struct buffer other_key;
     struct value *other;     /* its values; then its number */
+    struct buffer other_record; /* its texts point into this, or into the next */
     struct arena other_texts;
     struct keyset entered;   /* CREATE UNIQUE INDEX: keys, for as long as there is room for them */
     bool has_more;           /* there were others */
@@ -155,9 +157,21 @@ SDB_MUST_USE sdb_status sdb__writer_widen(struct writer *w);
  */
 SDB_MUST_USE sdb_status sdb__writer_read(struct writer *w, const struct value **row);
 SDB_MUST_USE sdb_status sdb__writer_keep_other(struct writer *w, const struct value **out);
+SDB_MUST_USE sdb_status sdb__writer_primary_key(struct writer *w, const struct value *row,
+                                                struct buffer *out);
+
 /* The key of a row of the table. */
-SDB_MUST_USE sdb_status sdb__writer_key(struct writer *w, const struct value *row, int64_t number,
-                                        struct buffer *out);
+SDB_MUST_USE static inline sdb_status sdb__writer_key(struct writer *w, const struct value *row,
+                                                      int64_t number, struct buffer *out)
+{
+    if (w->table->without_rowid) return sdb__writer_primary_key(w, row, out);
+    const sdb_status status = sdb__buffer_reserve(w->eval.run->allocator, out, ROW_NUMBER_SIZE);
+
+    if (status != SDB_OK) return status;
+    put_row_number(out->data, number);
+    out->size = ROW_NUMBER_SIZE;
+    return SDB_OK;
+}
 
 /* ---- chunked values (row_chunks.c) --------------------------------------------------------- */
 

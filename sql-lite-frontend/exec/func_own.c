@@ -227,7 +227,7 @@ sdb_status sdb_sql_define(sdb_sql *sql, const sdb_function *function)
     f->function = describe(&f->own);
     f->removed = is_removal(function);
     if (f->removed) done(function);
-    sql->settings++; /* what was planned before had another one */
+    session_expire_plans(sql); /* what was planned before had another one */
     return SDB_OK;
 }
 

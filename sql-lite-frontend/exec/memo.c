@@ -16,6 +16,7 @@ struct near {
 
 enum { NEAR = 1024 }; /* of these */
 enum { SEEN = 4096, LOOK_EACH = 1024, LOOK_MOST = 16 * 1024 };
+enum { LOOK_FROM = 64 };      /* fewer searches do not pay for the table of SEEN hashes */
 enum { WORTH_PART = 4 };      /* of all searches: so many have to be for something known */
 enum { MEMORY_SHARE = 16 };
 enum { BYTES_MOST = 4 << 20, TWIN_BYTES_MOST = 512 << 10 /* there are many of those */ };
@@ -103,6 +104,10 @@ bool sdb__memo_find(struct memo *m, struct run *run, const struct cells *cells,
     size_t number;
 
     if (m->state == MEMO_OFF) return false;
+    if (m->state == MEMO_LOOKS && m->asked < LOOK_FROM) {
+        m->asked++;
+        return false;
+    }
     if (near && near->known && near->number == cells->first->value.i) {
         *out_row = near->row == UINT32_MAX ? NULL : m->rows.rows[near->row];
         return true;

@@ -208,7 +208,7 @@ struct op *sdb__op_filter(struct planner *planner, struct op *child, struct code
                           unsigned count, struct code **once, unsigned once_count)
 {
     static const struct op_kind kind = {.name = "filter", filter_open, filter_next, sdb__op_nothing,
-                                         .twin = filter_twin, .adds_no_rows = true};
+                                         .twin = filter_twin};
     struct filter_op *f;
 
     if (!child || count + once_count == 0) return child;
@@ -217,6 +217,7 @@ struct op *sdb__op_filter(struct planner *planner, struct op *child, struct code
     sdb__op_pass(&f->op, child);
     for (unsigned i = 0; i < count; i++) f->op.rows /= 4;
     f->child = child;
+    f->op.is_lookup = child->is_lookup;
     f->filters = filters;
     f->count = count;
     f->once = once;
@@ -228,6 +229,7 @@ struct op *sdb__op_filter(struct planner *planner, struct op *child, struct code
 
 struct project_op {
     struct op op;
+    unsigned computed_end; /* the columns from this one on need no computation */
     struct op *child;
     struct code **codes;
     unsigned left; /* sdb__op_project_singly: the rows of the child's batch that are not computed */
@@ -249,7 +251,7 @@ static sdb_status project_next(struct op *op, unsigned want)
     TRY(op_next(p->child, want));
     sdb__arena_reset(&op->eval.texts);
     op->count = p->child->count;
-    for (unsigned i = 0; i < op->width; i++)
+    for (unsigned i = 0; i < p->computed_end; i++)
         TRY(code_run(p->codes[i], &op->eval, sdb__all_rows, op->count));
     return SDB_OK;
 }
@@ -274,16 +276,18 @@ struct op *sdb__op_project(struct planner *planner, struct op *child, struct cod
 {
     static const struct op_kind kind = {.name = "project", project_open, project_next,
                                          sdb__op_nothing, .twin = project_twin,
-                                         .skip = project_skip, .adds_no_rows = true};
+                                         .skip = project_skip};
     struct project_op *p = child ? sdb__op_new(planner, &kind, sizeof *p, count, false) : NULL;
 
     if (!p) return NULL;
     p->child = child;
     p->codes = codes;
     p->op.rows = child->rows;
+    p->op.is_lookup = child->is_lookup;
     for (unsigned i = 0; i < count; i++) {
         p->op.bindings[i].values = codes[i]->out;
         p->op.bindings[i].mask = codes[i]->mask;
+        if (codes[i]->run) p->computed_end = i + 1;
     }
     return &p->op;
 }
@@ -311,13 +315,14 @@ struct op *sdb__op_project_singly(struct planner *planner, struct op *child, str
                                   unsigned count)
 {
     static const struct op_kind kind = {.name = "project", project_open, project_next_row,
-                                         sdb__op_nothing, .adds_no_rows = true};
+                                         sdb__op_nothing};
     struct project_op *p = child ? sdb__op_new(planner, &kind, sizeof *p, count, true) : NULL;
 
     if (!p) return NULL;
     p->child = child;
     p->codes = codes;
     p->op.rows = child->rows;
+    p->op.is_lookup = child->is_lookup;
     return &p->op;
 }
 
@@ -411,7 +416,7 @@ struct op *sdb__op_limit(struct planner *planner, struct op *child, struct code 
                          struct code *offset, bool skips)
 {
     static const struct op_kind kind = {.name = "limit", limit_open, limit_next, sdb__op_nothing,
-                                         .twin = limit_twin, .adds_no_rows = true};
+                                         .twin = limit_twin};
     struct limit_op *l;
 
     if (!child || (!count && !offset)) return child;
@@ -419,6 +424,7 @@ struct op *sdb__op_limit(struct planner *planner, struct op *child, struct code 
     if (!l) return NULL;
     sdb__op_pass(&l->op, child);
     l->child = child;
+    l->op.is_lookup = child->is_lookup;
     l->count = count;
     l->offset = offset;
     l->skips = skips;

@@ -44,7 +44,6 @@ struct op_kind {
     sdb_status (*skip)(struct op *op, int64_t *rows);
     /* Optional, in place of `open`: its rows as vectors (batch/vector_stream.h). */
     sdb_status (*open_stream)(struct op *op, struct vector_stream *out);
-    bool adds_no_rows; /* it returns at most one row for each row of its child */
 };
 
 /* Operators that EXPLAIN puts under a line of their own: a query within another. */
@@ -70,6 +69,11 @@ struct op {
     unsigned count;           /* rows in the batch */
     bool stable;              /* what texts point to stays until it is closed */
     bool single;              /* it gives one row at most, each time that it is opened */
+    /*
+     * It is a lookup by a unique key, a row of VALUES, or made only of such. It need not be asked
+     * again after its row, whose values stay valid until it is opened again or closed.
+     */
+    bool is_lookup;
     double rows;              /* about, each time that it is opened */
     uint64_t most;            /* that will be asked for, from open on; 0: any number */
 };
@@ -234,6 +238,7 @@ struct planner {
     bool is_in_step;      /* what is planned runs in each step of a recursion */
     bool runs_often;      /* without `runs`: probably more than RUNS_FEW times */
     bool fills_view;      /* it plans the query of a materialized view, whose rows are stored */
+    bool uses_counters;   /* one of the next, or an action, may use AUTOINCREMENT */
     struct changer *changers; /* of the statement and its triggers, the last one first */
 };
 

@@ -83,6 +83,11 @@ SDB_MUST_USE sdb_status sdb__rowlist_add(struct rowlist *list, struct run *run,
                                          const struct binding *bindings, unsigned row);
 /* The next one, borrowed until the next call. Nothing may be added any more. END. */
 SDB_MUST_USE sdb_status sdb__rowlist_next(struct rowlist *list, const struct value **out_row);
+/* The same, without a call if the list is empty, as that of most statements is. */
+static inline sdb_status rowlist_next(struct rowlist *list, const struct value **out_row)
+{
+    return !list->rows.count && !list->rest.sorter ? SDB_END : sdb__rowlist_next(list, out_row);
+}
 /* Has the first one come next. */
 SDB_MUST_USE sdb_status sdb__rowlist_rewind(struct rowlist *list);
 /* Leaves it empty. */

@@ -23,6 +23,10 @@ struct plan_input {
 
 struct sdb_stmt {
     struct sdb_sql *sql;
+    /* What the checks of the connection have found (api/stmt_checks.h). */
+    uint64_t checked_version; /* 0: they must run */
+    unsigned needs;           /* enum stmt_need */
+    bool has_new_types;       /* a parameter has been bound to a value of another type since */
     struct sdb_stmt *next, *before;
     char *text;
     size_t size;
@@ -45,7 +49,9 @@ struct sdb_stmt {
     bool counts;               /* it gives a row with the number of those that were changed */
     bool is_planned;           /* false also after that has failed */
     bool may_be_cached;        /* a query or a change of the program's own */
-    bool is_cached;
+    bool is_cached;            /* the plan cache owns it */
+    uint64_t entry_bytes;      /* of its entry there, which stays while it is in use; 0: none */
+    unsigned reuses;           /* of that entry */
     struct plan_template *template; /* NULL: its plan serves only this text (plan_template.h) */
     bool avoids_vectors;       /* for its next plan (stmt_retry.c) */
     bool is_ignored;           /* it does nothing: somebody who was asked wants it so */

@@ -6,7 +6,7 @@
 
 void sdb_sql_on_access(sdb_sql *sql, sdb_access_fn fn, void *context)
 {
-    if (fn || sql->guard.fn) sql->settings++;
+    if (fn || sql->guard.fn) session_expire_plans(sql);
     sql->guard = (struct guard){fn, context, false};
 }
 

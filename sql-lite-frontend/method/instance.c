@@ -88,7 +88,7 @@ static void remove_registration(struct sdb_sql *sql, struct registration *r)
     for (struct opened *o = sql->methods.instances; o; o = o->next)
         if (o->registration == r && !o->text) o->is_retired = true;
     sql->methods.generation++;
-    sql->settings++;
+    session_expire_plans(sql);
     sdb__instances_collect(sql);
     put_registration(sql, r);
 }
@@ -443,7 +443,7 @@ sdb_status sdb__instance_get(struct sdb_sql *sql, struct method_ref *ref, bool i
         if (!o) retire_outdated(sql);
         if (!o) TRY(open_instance(sql, ref, is_new, &o));
         if (planned && planned != o->instance.column_count) {
-            sql->attached++; /* the schema is read again */
+            session_expire_schema(sql); /* the schema is read again */
             return FAIL(SDB_INVALID, "the columns of %s have changed; run the statement again",
                         o->instance.name);
         }

@@ -32,6 +32,8 @@ struct join_op {
     bool has_left, has_right; /* a left row is being joined; a right batch is there */
     bool asked;         /* it was the last one */
     bool live;          /* planner.live: what was found before says nothing */
+    bool has_searched;  /* since it was closed */
+    bool uses_memo;     /* for the present left row, or an earlier one */
     struct memo memo;
     const struct value *known; /* the right row, if it is a remembered one */
     bool matched;
@@ -70,8 +72,10 @@ static sdb_status next_left(struct join_op *j, unsigned want)
     j->has_left = true;
     j->matched = false;
     j->known = NULL;
-    j->asked = j->right->single && !j->live &&
-               sdb__memo_find(&j->memo, j->op.eval.run, &j->cells, &j->known);
+    /* The first search cannot have been made before, and is often the only one. */
+    j->uses_memo = j->right->single && !j->live && j->has_searched;
+    j->has_searched = true;
+    j->asked = j->uses_memo && sdb__memo_find(&j->memo, j->op.eval.run, &j->cells, &j->known);
     if (!j->asked) return op_open(j->right);
     j->has_right = j->known != NULL;
     j->right_at = 0;
@@ -92,7 +96,7 @@ static sdb_status next_right(struct join_op *j, unsigned want)
     j->right_count = j->right->count;
     if (!j->right->single || j->asked) return status;
     j->asked = true;
-    sdb__memo_add(&j->memo, j->right, j->has_right);
+    if (j->uses_memo) sdb__memo_add(&j->memo, j->right, j->has_right);
     return status;
 }
 
@@ -230,7 +234,8 @@ static void join_close(struct op *op)
 
     effort_end(&j->effort);
     j->has_left = false;
-    sdb__memo_done(&j->memo, op->eval.run);
+    if (j->uses_memo) sdb__memo_done(&j->memo, op->eval.run);
+    j->uses_memo = j->has_searched = false;
 }
 
 struct op *sdb__op_join(struct planner *planner, struct op *left, struct cells *outer,
@@ -262,5 +267,6 @@ void sdb__join_right(struct op *join, struct op *right)
     j->op.width = j->left->width + right->width; /* a function may leave out unused columns */
     j->right = right;
     sdb__op_side(&j->op, j->left->width, right);
+    j->op.is_lookup = j->left->is_lookup && right->is_lookup && !(j->kind & JOIN_RIGHT);
     j->op.rows = j->left->rows * (right->rows > 1 ? right->rows : 1);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * op_scan.c: the rows of a table, all of them or those that a path leads to.
+ * op_scan.c: the rows of a table, all of them or those that a path leads to. A path to one row has
+ * its own operator (op_lookup.c), which is planned here too.
  *
  * Idea: a path leads to keys (scan_keys.c). Their rows are read a batch at a time; only columns
  *   that something needs are taken out of them, and conditions are tried on the whole batch. Where
@@ -36,9 +37,8 @@ static void free_bounds(struct arena_cleanup *cleanup)
     sdb__buffer_done(s->op.eval.texts.allocator, &s->upper);
 }
 
-static void scan_close(struct op *op)
+void sdb__scan_close(struct op *op)
 {
-    enum { KEPT_BOUNDS_MAX = 512 }; /* bytes that stay allocated for the next execution */
     struct scan_op *s = (struct scan_op *)op;
 
     effort_end(&s->effort);
@@ -77,7 +77,7 @@ static sdb_status damaged(const struct scan_op *s)
 }
 
 /* Puts a row into the batch as its entry has it. False: the row has to be read. */
-static bool take_entry(struct scan_op *s, sdb_slice entry, sdb_slice key)
+bool sdb__scan_take_entry(struct scan_op *s, sdb_slice entry, sdb_slice key)
 {
     const struct index *index = s->path.index;
     const uint8_t *at = entry.data, *end = at + entry.size;
@@ -136,16 +136,6 @@ static inline sdb_status get_scanned_record(const struct scan_op *s, sdb_slice k
                           : sdb_get(txn, s->table->keyspace, key, out);
 }
 
-/* The next key that the path leads to, of the table or the index, and its value. END, NOTFOUND. */
-static sdb_status next_key(struct scan_op *s, sdb_slice *key, sdb_slice *value)
-{
-    if (!s->path.one) return step(s, key, value);
-    s->done = true;
-    *key = (sdb_slice){s->lower.data, s->lower.size};
-    if (!s->path.index) return get_scanned_record(s, *key, value);
-    return sdb_get(table_txn(s->op.eval.run, s->table), s->path.index->keyspace, *key, value);
-}
-
 /* Entries of an index. */
 struct entries {
     sdb_slice keys[ROWS], values[ROWS];
@@ -157,11 +147,11 @@ static sdb_status next_entries(struct scan_op *s, unsigned most, struct entries 
                                unsigned *out_count)
 {
     *out_count = 0;
-    if (s->cursor && most > 1 && scan_steps(s))
+    if (most > 1 && scan_steps(s))
         *out_count = sdb__cursor_list(s->cursor, e->keys, e->values, most, e->room, sizeof e->room);
     if (*out_count) return SDB_OK;
     *out_count = 1;
-    return next_key(s, e->keys, e->values);
+    return step(s, e->keys, e->values);
 }
 
 /*
@@ -185,12 +175,6 @@ static sdb_status keep_texts(struct scan_op *s, const void *record)
     s->full = (s->lent && !held) || s->copied >= BATCH_BYTES;
     s->lent = s->lent || held;
     return SDB_OK;
-}
-
-static inline void aim_at_next_row(struct scan_op *s)
-{
-    for (unsigned i = 0; i < s->wanted_count; i++)
-        s->at[i] = &s->op.bindings[s->places[i]].values[s->op.count];
 }
 
 /* Reads the columns that are wanted of a row, where the batch has them next. */
@@ -298,6 +282,11 @@ static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
     return sdb__current_values.put(s->generator, &s->op, s->op.count - 1);
 }
 
+sdb_status sdb__scan_take_row(struct scan_op *s, sdb_slice key, sdb_slice record)
+{
+    return !record.size && scan_omits_records(s) ? end_row(s, key) : take_row(s, key, record);
+}
+
 sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most, uint8_t (*keys)[ROW_NUMBER_SIZE],
                              unsigned *out_count)
 {
@@ -346,7 +335,7 @@ static sdb_status read_entries(struct scan_op *s)
         sdb_status status;
 
         if (!key.size) return damaged(s);
-        if (s->parts && take_entry(s, e.keys[i], key)) continue;
+        if (s->parts && sdb__scan_take_entry(s, e.keys[i], key)) continue;
         status = get_scanned_record(s, key, &record);
         TRY(status == SDB_NOTFOUND ? damaged(s) : status);
         TRY(take_row(s, key, record));
@@ -359,7 +348,7 @@ static sdb_status read_records(struct scan_op *s)
 {
     sdb_slice key, record;
 
-    TRY(next_key(s, &key, &record));
+    TRY(step(s, &key, &record));
     if (!record.size && scan_omits_records(s)) return end_row(s, key);
     TRY(take_row(s, key, record));
     if (!scan_is_plain(s) || s->op.count == s->size || s->full || s->generator || s->chunked_keys)
@@ -402,13 +391,11 @@ static sdb_status fill(struct scan_op *s)
                       : s->fitting_rows < ROWS ? 2 * s->fitting_rows : 0;
     s->effort.size += op->count;
     op->eval.run->rows_read += op->count;
-    if (s->sized && op->count) TRY(sdb__scan_encode_sizes(s));
-    if (s->chunked_keys) TRY(sdb__scan_load_for_filters(s));
+    TRY(scan_complete_values(s));
     return op->count ? SDB_OK : SDB_END;
 }
 
-/* Leaves those of them that pass. */
-static sdb_status filter(struct scan_op *s)
+sdb_status sdb__scan_filter(struct scan_op *s)
 {
     struct op *op = &s->op;
     unsigned count = op->count;
@@ -446,7 +433,7 @@ static sdb_status scan_next(struct op *op, unsigned want)
         if (effort_is_due(&s->effort, run) && !s->effort.parallel) sdb__scan_share(s);
         if (s->effort.parallel) return sdb__parallel_next(s->effort.parallel);
         TRY(fill(s));
-        if (s->filter_count || s->sieve_count) TRY(filter(s));
+        if (s->filter_count || s->sieve_count) TRY(sdb__scan_filter(s));
         s->effort.work += run->work - before;
         s->given += op->count;
         s->size = run->reads_single_rows && op->count ? 1 : next_size(s);
@@ -471,7 +458,7 @@ static sdb_status skip_by_reading(struct scan_op *s, int64_t *rows)
 
         s->size = *rows < ROWS ? (unsigned)*rows : ROWS;
         status = fill(s);
-        if (status == SDB_OK) status = filter(s);
+        if (status == SDB_OK) status = sdb__scan_filter(s);
         if (status == SDB_OK) status = run_check(run);
         has_large_values |= s->chunked_keys != NULL;
         s->effort.work += run->work - before;
@@ -557,7 +544,7 @@ static void find_parts(struct planner *planner, const struct source *source, str
     }
 }
 
-static void scan_describe(const struct op *op, struct sql_text *to)
+void sdb__scan_describe(const struct op *op, struct sql_text *to)
 {
     const struct scan_op *s = (const struct scan_op *)op;
 
@@ -568,10 +555,11 @@ static void scan_describe(const struct op *op, struct sql_text *to)
 struct op *sdb__op_scan(struct planner *planner, struct source *source, const struct path *path,
                         struct code **filters, unsigned filter_count)
 {
-    static const struct op_kind kind = {.name = "scan", scan_open, scan_next, scan_close,
-                                         scan_describe, sdb__scan_twin, scan_skip};
+    static const struct op_kind kind = {.name = "scan", scan_open, scan_next, sdb__scan_close,
+                                         sdb__scan_describe, sdb__scan_twin, scan_skip};
     const struct table *table = source->table;
-    struct scan_op *s = sdb__op_new(planner, &kind, sizeof *s, 0, false);
+    struct scan_op *s = sdb__op_new(planner, path->one ? &sdb__lookup_kind : &kind, sizeof *s, 0,
+                                    false);
     const struct outlined *outlined;
 
     if (!s) return NULL;
@@ -580,7 +568,6 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     s->table = table;
     s->name = source->alias ? source->alias : table->name;
     s->path = *path;
-    s->op.single = path->one;
     s->filters = filters;
     s->filter_count = filter_count;
     s->number = -1;
@@ -616,6 +603,7 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     s->valued = outlined ? outlined->valued : UINT64_MAX;
     s->omits_large = sdb__scan_can_skip_values(s);
     if (outlined && outlined->guards) sdb__scan_plan_guards(planner, s, outlined->guards);
+    if (path->one) sdb__lookup_init(planner, s);
     return planner->p->status == SDB_OK ? &s->op : NULL;
 }
 

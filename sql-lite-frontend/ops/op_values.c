@@ -45,5 +45,6 @@ struct op *sdb__op_values(struct planner *planner, struct select *core, const st
         for (const struct item *i = row->items.first; i; i = i->next)
             if (sdb__compile(planner, i->expr, scope, &v->codes[at++]) != SDB_OK) return NULL;
     v->op.rows = v->rows;
+    v->op.is_lookup = v->rows == 1;
     return v->codes ? &v->op : NULL;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * scan.h: reading a table (op_scan.c), the keys that a path leads to (scan_keys.c), by several
- * threads if there are many (scan_share.c).
+ * scan.h: reading a table (op_scan.c) or one row of it (op_lookup.c), the keys that a path leads to
+ * (scan_keys.c), by several threads if there are many (scan_share.c).
  */
 #ifndef SDB_SQL_SCAN_H
 #define SDB_SQL_SCAN_H
@@ -30,6 +30,8 @@ struct later_part {
     struct spelled_search search; /* if it does */
     size_t key_at, key_size;      /* otherwise: the part's bytes in the scan's `later_keys` */
 };
+
+enum { KEPT_BOUNDS_MAX = 512 }; /* bytes that stay allocated for the next execution */
 
 struct scan_op {
     struct op op;
@@ -74,7 +76,9 @@ struct scan_op {
     bool is_skipping;          /* the batch is for an OFFSET, and will not be returned */
     bool resumes;              /* the cursor has gone beyond the row after `last` */
     bool done;                 /* nothing (more) is there */
-    sdb_cursor *cursor;        /* NULL: the row whose key is `lower` */
+    sdb_cursor *cursor;        /* NULL in a lookup, and if no row can fit */
+    uint8_t rowid_key[ROW_NUMBER_SIZE]; /* of a lookup by rowid; other lookups have `lower` */
+    struct buffer record;      /* of a lookup: fixed memory for a small row */
     unsigned size;             /* of the next batch */
     uint64_t given;            /* rows, since it was opened */
     bool has_entry;            /* its first row is of an entry that begins as all others do */
@@ -96,8 +100,8 @@ static inline void go_behind(struct buffer *key)
 /* Does it go from the entries of an index to rows by their numbers? */
 static inline bool scan_fetches(const struct scan_op *s)
 {
-    return s->path.index && !s->path.one && !s->parts && !s->table->without_rowid &&
-           !s->generator && !s->order.has_wide_rows;
+    return s->path.index && !s->parts && !s->table->without_rowid && !s->generator &&
+           !s->order.has_wide_rows;
 }
 
 /* Does its cursor only step from each entry to the next, so that entries can be read in batches? */
@@ -115,11 +119,36 @@ static inline bool scan_omits_records(const struct scan_op *s)
 /* Does it read rows in the order of their numbers? */
 static inline bool scan_is_plain(const struct scan_op *s)
 {
-    return !s->path.index && !s->path.one && !s->path.backwards && !s->table->without_rowid;
+    return !s->path.index && !s->path.backwards && !s->table->without_rowid;
 }
 
-/* Computes what its path needs, and opens its cursor, unless there is at most one row. */
+/* Points s->at to the batch's next row. */
+static inline void aim_at_next_row(struct scan_op *s)
+{
+    for (unsigned i = 0; i < s->wanted_count; i++)
+        s->at[i] = &s->op.bindings[s->places[i]].values[s->op.count];
+}
+
+/* Adds a row to the batch from its entry in a covering index. False: its record has to be read. */
+bool sdb__scan_take_entry(struct scan_op *s, sdb_slice entry, sdb_slice key);
+/* Adds a row to the batch from its record, which may be omitted or have references. */
+SDB_MUST_USE sdb_status sdb__scan_take_row(struct scan_op *s, sdb_slice key, sdb_slice record);
+/* Keeps the rows of the batch that pass its sieves and filters. */
+SDB_MUST_USE sdb_status sdb__scan_filter(struct scan_op *s);
+void sdb__scan_close(struct op *op);
+void sdb__scan_describe(const struct op *op, struct sql_text *to);
+
+extern const struct op_kind sdb__lookup_kind;
+/* Completes an operator of that kind. A failure is planner->p's. */
+void sdb__lookup_init(struct planner *planner, struct scan_op *s);
+
+/* Computes what its path needs, and opens its cursor. */
 SDB_MUST_USE sdb_status sdb__scan_begin(struct scan_op *s);
+/* Sets s->lower to the key parts that the path's equations give, or s->done if none can match. */
+SDB_MUST_USE sdb_status sdb__scan_equal_key(struct scan_op *s);
+/* The same for an equation on the rowid. */
+SDB_MUST_USE sdb_status sdb__scan_equal_rowid(struct scan_op *s, struct value value,
+                                              int64_t *out_rowid);
 /* Goes on from the entry where the cursor is to the first that fits a path that jumps. END. */
 SDB_MUST_USE sdb_status sdb__scan_jump(struct scan_op *s, sdb_slice *key, sdb_slice *value);
 /* Moves a loose index scan to the first entry of the next distinct prefix. END. */
@@ -148,6 +177,14 @@ SDB_MUST_USE sdb_status sdb__scan_load_for_filters(struct scan_op *s);
 /* Resolves the remaining references in the rows that have passed. */
 SDB_MUST_USE sdb_status sdb__scan_load_passed(struct scan_op *s, const uint16_t *rows,
                                               unsigned count);
+
+/* Prepares the values of a filled batch for its filters. */
+SDB_MUST_USE static inline sdb_status scan_complete_values(struct scan_op *s)
+{
+    const sdb_status status = s->sized && s->op.count ? sdb__scan_encode_sizes(s) : SDB_OK;
+
+    return status == SDB_OK && s->chunked_keys ? sdb__scan_load_for_filters(s) : status;
+}
 
 /* Whether the scan may not need some large value of its table. */
 bool sdb__scan_can_skip_values(const struct scan_op *s);

@@ -103,18 +103,23 @@ static sdb_status find_numbers(struct scan_op *s, int64_t *out_low, int64_t *out
     return SDB_OK;
 }
 
+sdb_status sdb__scan_equal_rowid(struct scan_op *s, struct value value, int64_t *out_rowid)
+{
+    int64_t high;
+
+    TRY(sdb__value_apply(&s->op.eval.texts, AFFINITY_INTEGER, &value));
+    s->done = !lowest_number(&value, true, out_rowid) || !highest_number(&value, true, &high) ||
+              *out_rowid != high;
+    return SDB_OK;
+}
+
 /* By the numbers of rows. */
 static sdb_status open_numbers(struct scan_op *s)
 {
     int64_t low = INT64_MIN, high = INT64_MAX;
     const struct path *path = &s->path;
-    struct value v;
 
-    if (path->equal_count) {
-        TRY(bound_value(s, path->equal[0], AFFINITY_INTEGER, &v));
-        s->done = !lowest_number(&v, true, &low) || !highest_number(&v, true, &high) || low != high;
-        return set_number(s, &s->lower, low);
-    }
+    assert(!path->equal_count || s->is_estimate); /* that is a lookup */
     TRY(find_numbers(s, &low, &high));
     s->has_lower = path->lower != NULL;
     s->has_upper = path->upper != NULL && high < INT64_MAX;
@@ -227,10 +232,10 @@ static sdb_status open_spellings(struct scan_op *s, const struct part *part, con
     return key_add(a, &s->lower, part, &end);
 }
 
-/* By an index, or by the primary key of a table without row numbers. */
-static sdb_status open_keys(struct scan_op *s, const struct part *parts)
+/* Puts the parts that are known into s->lower. *out_is_range: both ends of the range are set. */
+static inline sdb_status add_equal_parts(struct scan_op *s, const struct part *parts,
+                                         bool *out_is_range)
 {
-    const sdb_allocator *a = s->op.eval.run->allocator;
     const struct path *path = &s->path;
     struct buffer *prefix = &s->lower;
     struct value v;
@@ -243,12 +248,35 @@ static sdb_status open_keys(struct scan_op *s, const struct part *parts)
             const bool is_last = i + 1 == path->equal_count && !path->lower && !path->upper;
 
             assert(is_last || s->is_estimate);
+            *out_is_range = true;
             return is_last ? open_spellings(s, &parts[i], &v) : SDB_END;
         }
         TRY(add_bound(s, prefix, &parts[i], &v, KEY_TO_MATCH));
     }
     if (prefix->size > SDB_KEY_MAX && !MUTANT(overlong_key_searched)) s->done = true;
-    if (path->one) return SDB_OK;
+    return SDB_OK;
+}
+
+sdb_status sdb__scan_equal_key(struct scan_op *s)
+{
+    bool is_range = false;
+    const sdb_status status =
+        add_equal_parts(s, s->path.index ? s->path.index->parts : s->table->key, &is_range);
+
+    assert(!is_range); /* the planner knows that an old TIMESTAMP has several spellings */
+    return status;
+}
+
+/* By an index, or by the primary key of a table without row numbers. */
+static sdb_status open_keys(struct scan_op *s, const struct part *parts)
+{
+    const sdb_allocator *a = s->op.eval.run->allocator;
+    const struct path *path = &s->path;
+    const struct buffer *prefix = &s->lower;
+    bool is_range = false;
+
+    TRY(add_equal_parts(s, parts, &is_range));
+    if (is_range) return SDB_OK;
     s->equal_size = prefix->size;
     TRY(sdb__buffer_append(a, &s->upper, prefix->data, prefix->size));
     if ((path->lower || path->upper || path->not_null) && !path->converts) {
@@ -296,7 +324,7 @@ static sdb_status begin_spelled(struct scan_op *s)
     const struct part *part = spelled_part(s);
     const struct value *lower = NULL, *upper = NULL;
 
-    assert(!path->skipped && !path->spelled && !path->pattern && !path->distinct && !path->one);
+    assert(!path->skipped && !path->spelled && !path->pattern && !path->distinct);
     if (path->lower) TRY(sdb__code_value(path->lower, &s->op.eval, &lower));
     if (path->upper) TRY(sdb__code_value(path->upper, &s->op.eval, &upper));
     if (!(path->is >> path->equal_count & 1))
@@ -580,7 +608,7 @@ static sdb_status open_spelled_parts(struct scan_op *s)
     const struct path whole = s->path;
     sdb_status status;
 
-    assert(!whole.skipped && !whole.backwards && !whole.one);
+    assert(!whole.skipped && !whole.backwards);
     s->path = (struct path){.index = whole.index, .equal = whole.equal,
                             .equal_count = whole.spelled, .is = whole.is,
                             .unconverted = whole.unconverted};
@@ -603,7 +631,7 @@ sdb_status sdb__scan_begin(struct scan_op *s)
     TRY(find_range(s));
     if (path->pattern) spell(s, parts_of(s) + path->skipped + path->equal_count);
     if (path->converts) TRY(begin_spelled(s));
-    return s->done || path->one || path->spelled ? SDB_OK : open_cursor(s);
+    return s->done || path->spelled ? SDB_OK : open_cursor(s);
 }
 
 sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_t high)

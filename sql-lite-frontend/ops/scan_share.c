@@ -81,7 +81,7 @@ static struct op *twin_with(const struct op *op, struct twin *t, struct op *feed
                           .omits_large = of->omits_large};
     memcpy(s->sieves, of->sieves, sizeof s->sieves);
     if (!feed) s->order = of->order;
-    s->op.single = op->single;
+    if (s->path.one) sdb__lookup_init(&t->planner, s);
     for (unsigned i = 0; of->number >= 0 && i < op->width; i++) /* it may stand there twice */
         if (op->bindings[i].values == op->bindings[of->number].values)
             s->op.bindings[i].values = s->op.bindings[of->number].values;

@@ -18,7 +18,7 @@ sdb_status sdb__compatibility_set(struct sdb_sql *sql, const char *name)
     uint64_t set;
 
     TRY(sdb__legacy_parse("compatibility", name ? name : "", &set));
-    if (set != sql->pragmas.legacy) sql->settings++;
+    if (set != sql->pragmas.legacy) session_expire_plans(sql);
     sql->pragmas.legacy = set;
     for (int place = 0; place < DATABASES_MOST; place++) {
         sdb_db *db = sql->databases[place].db;

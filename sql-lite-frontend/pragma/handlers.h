@@ -60,4 +60,7 @@ SDB_MUST_USE sdb_status sdb__set_optimizations(struct sdb_sql *sql, const struct
 struct value sdb__tell_row_order(const struct asking *a);
 SDB_MUST_USE sdb_status sdb__set_row_order(struct sdb_sql *sql, const struct statement *pragma);
 
+/* Fails for a pragma that gives a key (safety_settings.c). */
+SDB_MUST_USE sdb_status sdb__refuse_key_pragma(const struct statement *pragma);
+
 #endif

@@ -57,7 +57,7 @@ sdb_status sdb__set_optimizations(struct sdb_sql *sql, const struct statement *p
         disabled |= named;
         list += size;
     }
-    if (disabled != sql->pragmas.disabled_optimizations) sql->settings++;
+    if (disabled != sql->pragmas.disabled_optimizations) session_expire_plans(sql);
     sql->pragmas.disabled_optimizations = (uint8_t)disabled;
     write_names(sql);
     return SDB_OK;
@@ -84,7 +84,7 @@ sdb_status sdb__set_row_order(struct sdb_sql *sql, const struct statement *pragm
 
     if (!is_any && (!word || sdb__name_compare(word, "stable") != 0))
         return FAIL(SDB_INVALID, "PRAGMA row_order must be stable or any");
-    if (is_any != sql->pragmas.allows_any_order) sql->settings++;
+    if (is_any != sql->pragmas.allows_any_order) session_expire_plans(sql);
     sql->pragmas.allows_any_order = is_any;
     return SDB_OK;
 }

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "engine/base/status.h"
 #include "sql-lite-frontend/pragma/handlers.h"
 
 struct value sdb__tell_trust(const struct asking *a)
@@ -38,4 +39,18 @@ void sdb__pragma_warn_of_maximum(struct sdb_sql *sql, const struct statement *pr
     (void)snprintf(message, sizeof message, "PRAGMA %.32s has no effect: the options that the "
                    "database was opened with set it to %" PRId64, pragma->name, actual);
     sdb_sql_warn(sql, message);
+}
+
+/* Ignoring one of these like any unknown pragma would leave the user's data in plain text. */
+sdb_status sdb__refuse_key_pragma(const struct statement *pragma)
+{
+    static const char *const names[] = {"key", "rekey", "hexkey", "hexrekey", "textkey",
+                                        "textrekey"};
+
+    for (size_t i = 0; pragma->expr && i < sizeof names / sizeof *names; i++)
+        if (sdb__name_compare(pragma->name, names[i]) == 0)
+            return FAIL(SDB_INVALID, "PRAGMA %s cannot be used here: give the key when the "
+                        "database is opened, with --key-file or the drop-in library's PRAGMA key, "
+                        "and change it with 'sdb encrypt' or 'sdb rekey'", pragma->name);
+    return SDB_OK;
 }

@@ -17,6 +17,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/memory_limit.h"
+#include "engine/base/invariant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/ddl/ddl.h"
@@ -66,7 +67,7 @@ static sdb_status set_switch(struct sdb_sql *sql, const struct statement *pragma
     const struct pragma *which = find_pragma(pragma->name);
     bool *at = (bool *)((char *)sql + which->number);
 
-    if (which->flags & PLANS && *at != is_on(pragma->expr)) sql->settings++;
+    if (which->flags & PLANS && *at != is_on(pragma->expr)) session_expire_plans(sql);
     *at = is_on(pragma->expr);
     return SDB_OK;
 }
@@ -144,7 +145,7 @@ static sdb_status set_digits(struct sdb_sql *sql, const struct statement *pragma
         return FAIL(SDB_INVALID, "PRAGMA fp_digits must be between %d and %d", REAL_DIGITS_MIN,
                     REAL_DIGITS_MAX);
     sql->pragmas.real_digits = digits == REAL_DIGITS_DEFAULT ? 0 : (uint8_t)digits;
-    sql->settings++;
+    session_expire_plans(sql);
     return SDB_OK;
 }
 
@@ -327,7 +328,7 @@ static sdb_status set_limit(struct sdb_sql *sql, const struct statement *pragma)
 {
     const uint64_t limit = limit_of(sql, pragma->expr);
 
-    if (limit != sql->options.memory_bytes) sql->settings++; /* plans depend on it */
+    if (limit != sql->options.memory_bytes) session_expire_plans(sql); /* plans depend on it */
     sql->options.memory_bytes = limit;
     return SDB_OK;
 }
@@ -346,7 +347,7 @@ static sdb_status set_quota(struct sdb_sql *sql, const struct statement *pragma)
     if (wanted < 1) return SDB_OK;
     sql->databases[place].pages_most = sdb__quota_pages(&sql->databases[place], wanted);
     sql->has_quota = true;
-    sql->settings++; /* so this statement is planned anew, and tells what was set */
+    session_expire_plans(sql); /* so this statement is planned anew, and tells what was set */
     return SDB_OK;
 }
 
@@ -569,8 +570,17 @@ static const struct pragma pragmas[] = {PRAGMAS(AS_ENTRY)};
 
 static const struct pragma *find_pragma(const char *name)
 {
-    for (int i = 0; i < PRAGMA_COUNT; i++)
-        if (sdb__name_compare(name, pragmas[i].name) == 0) return &pragmas[i];
+    int low = 0, high = PRAGMA_COUNT;
+
+    for (int i = 1; invariants_are_on() && i < PRAGMA_COUNT; i++)
+        assert(sdb__name_compare(pragmas[i - 1].name, pragmas[i].name) < 0);
+    while (low < high) {
+        const int middle = (low + high) / 2, order = sdb__name_compare(name, pragmas[middle].name);
+
+        if (!order) return &pragmas[middle];
+        if (order < 0) high = middle;
+        else low = middle + 1;
+    }
     return NULL;
 }
 
@@ -579,28 +589,17 @@ const char *sdb__pragma_name(int64_t number)
     return number < PRAGMA_COUNT ? pragmas[number].name : NULL;
 }
 
-/* Ignoring one of these like any unknown pragma would leave the user's data in plain text. */
-static bool sets_key(const struct statement *pragma)
-{
-    static const char *const names[] = {"key", "rekey", "hexkey", "hexrekey", "textkey",
-                                        "textrekey"};
-
-    for (size_t i = 0; pragma->expr && i < sizeof names / sizeof *names; i++)
-        if (sdb__name_compare(pragma->name, names[i]) == 0) return true;
-    return false;
-}
-
 sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
 {
     const struct pragma *which = find_pragma(pragma->name);
 
-    if (sets_key(pragma))
-        return FAIL(SDB_INVALID, "PRAGMA %s cannot be used here: give the key when the database is "
-                    "opened, with --key-file or the drop-in library's PRAGMA key, and change it "
-                    "with 'sdb encrypt' or 'sdb rekey'", pragma->name);
+    if (!which) TRY(sdb__refuse_key_pragma(pragma));
     if (sdb__name_compare(pragma->name, "shrink_memory") == 0) sdb__session_release_memory(sql);
     if (!which || !which->set || (!pragma->expr && which->set != checkpoint)) return SDB_OK;
-    return which->set(sql, pragma);
+    const sdb_status status = which->set(sql, pragma);
+
+    session_changed(sql);
+    return status;
 }
 
 /* ---- answers ------------------------------------------------------------------------------ */

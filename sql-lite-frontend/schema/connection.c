@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/schema/connection.h"
 
 #include "engine/base/mutant.h"
+#include "engine/base/process_version.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_base.h"
@@ -21,17 +22,17 @@ void sdb__locking_keep_unread(struct sdb_sql *sql, unsigned unread)
 {
     for (int i = 0; unread >> i; i++)
         if (unread & 1u << i && sql->txns[i]) sdb__txn_disregard_reads(sql->txns[i]);
+    if (unread) session_changed(sql);
 }
 
 static sdb_status is_current(struct sdb_sql *sql, sdb_txn *const *txns, bool *out)
 {
-    bool open = session_is_open(sql) && txns[DATABASE_MAIN] == sql->txns[DATABASE_MAIN];
-    uint64_t stirred = sdb__schema_stirred(false) + 1, version;
+    uint64_t version;
 
     *out = sql->schema && sql->schema->attached == sql->attached;
-    if (!*out || (open && sql->schema_stirred == stirred)) return SDB_OK; /* no other since */
-    if (!open && session_has_only_main(sql) && txns[DATABASE_MAIN]) {
-        const uint64_t sight = sdb__txn_sight(txns[DATABASE_MAIN]);
+    if (!*out) return SDB_OK;
+    if (session_has_only_main(sql) && txns[DATABASE_MAIN]) {
+        const uint64_t sight = sdb__txn_base(txns[DATABASE_MAIN]);
 
         if (sight && sight == sql->schema->sights[DATABASE_MAIN]) return SDB_OK;
     }
@@ -44,16 +45,18 @@ static sdb_status is_current(struct sdb_sql *sql, sdb_txn *const *txns, bool *ou
         if (!*out) return SDB_OK;
         sql->schema->sights[i] = sight;
     }
-    if (open) sql->schema_stirred = stirred;
     return SDB_OK;
 }
 
 sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
 {
+    const bool open = session_is_open(sql) && txns[DATABASE_MAIN] == sql->txns[DATABASE_MAIN];
+    const uint64_t stirred = process_version() + 1;
     struct schema *schema;
-    bool same;
+    bool same = open && sql->schema_stirred == stirred && sql->schema &&
+                sql->schema->attached == sql->attached;
 
-    TRY(is_current(sql, txns, &same));
+    if (!same) TRY(is_current(sql, txns, &same));
     if (!same) {
         const unsigned unread = sdb__locking_unread(sql);
 
@@ -61,6 +64,7 @@ sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
                              &schema));
         sdb__schema_free(sql->schema, sql->allocator);
         sql->schema = schema;
+        session_doubt_schema(sql);
         schema->next = sql->schemas;
         if (schema->next) schema->next->link = &schema->next;
         schema->link = &sql->schemas;
@@ -73,6 +77,7 @@ sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
             sql->pragmas.references = !sql->is_standard;
         sql->is_standard = schema->is_standard[DATABASE_MAIN];
     }
+    if (open) sql->schema_stirred = stirred;
     sql->schema->functions = sql->functions;
     sql->schema->collations = &sql->collations;
     sql->schema->sql = sql;
@@ -123,7 +128,7 @@ int sdb_sql_feature(sdb_sql *sql, sdb_feature feature, int on)
     if ((unsigned)feature > SDB_FEATURE_STANDARD_ORDER) return 0;
     if (on >= 0 && session_has(sql, feature) != (on > 0)) {
         sql->pragmas.disabled ^= 1u << feature;
-        sql->settings++;
+        session_expire_plans(sql);
     }
     return session_has(sql, feature);
 }

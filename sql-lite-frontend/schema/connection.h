@@ -157,6 +157,7 @@ struct sql_pragmas {
 };
 
 struct sdb_sql {
+    uint64_t version; /* see session_changed; never 0 */
     struct migration_state migration;
     struct hooks hooks;
     struct methods methods;
@@ -221,6 +222,36 @@ struct sdb_sql {
     struct sdb_stmt *planning; /* the outermost statement that is being planned, or NULL */
     char disabled_optimization_names[OPTIMIZATION_LIST_SIZE]; /* as the pragma returns them */
 };
+
+/*
+ * Makes every statement check the connection again before its next execution (api/stmt_checks.h).
+ * Call it, or one of the next three, after any change to what those checks read.
+ */
+static inline void session_changed(struct sdb_sql *sql)
+{
+    sql->version++;
+}
+
+/* Every statement is planned again. */
+static inline void session_expire_plans(struct sdb_sql *sql)
+{
+    sql->settings++;
+    session_changed(sql);
+}
+
+/* The schema is read again, for example because a database has come or gone. */
+static inline void session_expire_schema(struct sdb_sql *sql)
+{
+    sql->attached++;
+    session_changed(sql);
+}
+
+/* The open transaction may see another schema, so its version is read again. */
+static inline void session_doubt_schema(struct sdb_sql *sql)
+{
+    sql->schema_stirred = 0;
+    session_changed(sql);
+}
 
 /* A loop over the database slots for code that every statement runs. Most slots are empty. */
 /* NOLINTNEXTLINE(bugprone-macro-parentheses): `i` is declared */

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "engine/base/process_version.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
@@ -186,9 +187,7 @@ sdb_status sdb__schema_apply_log(const struct database *databases, sdb_txn *cons
     return status == SDB_NOMEM ? status : SDB_OK; /* a full read reports any other problem */
 }
 
-static atomic_uint_fast64_t stirs;
-
 uint64_t sdb__schema_stirred(bool stir)
 {
-    return stir ? atomic_fetch_add(&stirs, 1) + 1 : atomic_load(&stirs);
+    return stir ? process_version_raise() : process_version();
 }

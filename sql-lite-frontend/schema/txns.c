@@ -50,7 +50,7 @@ sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, s
     if (may_lock && sdb_share_is_guest(d->db)) d->begun_version = sdb__txn_foreign_commits(*out);
     /* A new owner may use a schema version again that this connection has rolled back. */
     epoch = sdb__txn_epoch(*out);
-    if (d->epoch && d->epoch != epoch) sql->attached++;
+    if (d->epoch && d->epoch != epoch) session_expire_schema(sql);
     d->epoch = epoch;
     if (out == &sql->txns[DATABASE_MAIN]) sdb__txn_set_owner(*out, &sdb__sql_txn_owner, sql);
     if (d->cache_bytes && flags != SDB_TXN_READ) sdb__txn_follow_cache(*out, d->cache_bytes);

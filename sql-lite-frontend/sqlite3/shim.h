@@ -8,7 +8,8 @@
  * Invariants: I1 a connection's mutex is held while it works: any thread may use any.
  *   I2 of the connections of a database one writes at a time (shim_txn.c), so that no COMMIT meets
  *   another's change: programs do not expect that.
- * Costs: beside sdb_stmt_step some 30 ns for a step; text is copied once, for its NUL.
+ * Costs: a lock for each step, and checks only after a change of the connection (enum shim_need);
+ *   text is copied once, for its NUL.
  * Absent: writing through a VFS. docs/compatibility.md.
  */
 #ifndef SDB_SQLITE3_SHIM_H
@@ -29,6 +30,7 @@
 #include "engine/base/list.h"
 #include "engine/text/warning_list.h"
 #include "index/kv/core/wait_observer.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/sqlite3/abi.h"
 
 #define MEMORY_NAME_PREFIX "memory:"
@@ -162,7 +164,8 @@ struct sqlite3 {
     unsigned blobs, writing_blobs; /* that are open; while one may write, it stays the writer */
     bool may_have_committed; /* meanwhile */
     unsigned backups;      /* that read it */
-    char *pending;         /* BEGIN and SAVEPOINTs that nothing has needed yet */
+    bool has_pending_begin;    /* a BEGIN that nothing has needed yet, */
+    char *pending_savepoints;  /* and the text of such SAVEPOINTs after it; may be NULL */
     bool is_concurrent;    /* the open transaction takes no write lock (bridge.h) */
     struct hold own, *holds; /* that of `database`; and all */
     int busy_ms;
@@ -221,8 +224,20 @@ enum shim_kind {
     KIND_COPY /* VACUUM INTO, which writes, but waits for no writer */
 };
 
+/* The steps that an execution needs, as the last check of the connection has found them. */
+enum shim_need {
+    SHIM_NEEDS_CALLBACKS = 1 << 0, /* a trace, a profile, a progress handler or collations */
+    SHIM_NEEDS_SETUP = 1 << 1,     /* a key, a fresh copy of the file, or leave to run at all */
+    SHIM_NEEDS_LOCKS = 1 << 2,     /* shim_txn_before */
+    SHIM_NEEDS_WAL_HOOK = 1 << 3
+};
+
 struct sqlite3_stmt {
     sqlite3 *db;
+    const uint64_t *version; /* the connection's counter of changes (api/front_end.h) */
+    uint64_t checked_version; /* its value when `needs` was found; 0: it is found for each run */
+    unsigned needs;          /* enum shim_need */
+    bool may_hold_locks;     /* shim_txn_after must follow this step */
     sqlite3_stmt *next, *before;
     sdb_stmt *stmt;
     char *text;
@@ -339,6 +354,17 @@ static inline void shim_unlock(sqlite3 *db)
     (void)pthread_mutex_unlock(&db->mutex);
 }
 
+/* Call it under the lock after a change to anything that decides an enum shim_need. */
+static inline void shim_changed(const sqlite3 *db)
+{
+    if (db->sql) ++*sdb__sql_version(db->sql);
+}
+
+static inline bool shim_has_pending(const sqlite3 *db)
+{
+    return db->has_pending_begin || db->pending_savepoints;
+}
+
 /* The lock waits between these two calls report to the callback of bridge_on_wait. */
 struct wait_scope {
     struct wait_observer observer, *outer;
@@ -412,6 +438,9 @@ bool shim_has_function(const sqlite3 *db, const char *name);
 
 /* The same for what it does (shim_hook.c). */
 void shim_hook(sqlite3 *db, sdb_sql *sql);
+/* For the WAL hook: notes the last commits before a statement, or compares them after it. */
+void shim_wal_note_commits(const sqlite3 *db, bool is_after);
+void shim_wal_call_hook(sqlite3_stmt *stmt);
 /* Is there a statement with a row? */
 bool shim_is_reading(const sqlite3 *db);
 /* Forgets which texts were compared, while nothing is being read (shim_collation.c). */
@@ -470,6 +499,11 @@ int shim_conflict_code(const sqlite3 *db);
  * Not SQLITE_OK: it fails so.
  */
 int shim_txn_before(sqlite3_stmt *stmt, bool *out_done);
+/* Whether the open transaction has what the statement needs, and keeps it until it ends. */
+bool shim_txn_covers(const sqlite3_stmt *stmt);
+/* Passes the busy timeout to the databases, whose other connections may have another one. */
+void shim_set_owner_timeout(const sqlite3 *db);
+void shim_forget_pending(sqlite3 *db);
 /* The same for what is no statement. `schema`: what it writes to; NULL: any. */
 int shim_txn_enter(sqlite3 *db, bool writes, const char *schema);
 /* The same for reading the main database. */

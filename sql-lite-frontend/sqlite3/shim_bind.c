@@ -6,6 +6,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/inline.h"
+#include "engine/value/value.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 /* ---- parameters --------------------------------------------------------------------------- */
@@ -264,25 +265,25 @@ static inline bool has_text(const struct shim_column *column)
  */
 void shim_copy_row(sqlite3_stmt *stmt)
 {
-    enum { SHORT_TEXT_MAX = 512 };
-    const unsigned count = sdb_stmt_columns(stmt->stmt);
+    enum { SHORT_TEXT_MAX = 512, VALUES_AT_ONCE = 16 };
+    struct value values[VALUES_AT_ONCE];
+    unsigned count = 0, got;
 
-    if (count > stmt->column_count && !reserve_columns(stmt, count)) return;
-    for (unsigned i = 0; i < count; i++) {
-        struct shim_column *column = &stmt->columns[i];
+    do {
+        got = sdb__stmt_values(stmt->stmt, count, values, VALUES_AT_ONCE);
+        if (SELDOM(count + got > stmt->column_count) &&
+            !reserve_columns(stmt, sdb_stmt_columns(stmt->stmt)))
+            return;
+        for (const struct value *value = values; value < values + got; value++) {
+            struct shim_column *column = &stmt->columns[count++];
 
-        column->type = sdb_stmt_type(stmt->stmt, i);
-        atomic_store_explicit(&column->has_text, false, memory_order_relaxed);
-        if (column->type == SDB_INTEGER) {
-            column->integer = sdb_stmt_int(stmt->stmt, i);
-        } else if (column->type == SDB_REAL) {
-            column->real = sdb_stmt_real(stmt->stmt, i);
-        } else if (column->type != SDB_NULL) {
-            const sdb_slice text = sdb_stmt_text(stmt->stmt, i);
-
-            if (text.size <= SHORT_TEXT_MAX) copy_text(column, text);
+            column->type = (sdb_type)value->type;
+            column->integer = value->i; /* or the real */
+            atomic_store_explicit(&column->has_text, false, memory_order_relaxed);
+            if (value_is_bytes(value) && value->size <= SHORT_TEXT_MAX)
+                copy_text(column, (sdb_slice){value->data, value->size});
         }
-    }
+    } while (got == VALUES_AT_ONCE);
     atomic_store_explicit(&stmt->row_columns, count, memory_order_release);
 }
 

@@ -258,6 +258,7 @@ int sqlite3_create_collation_v2(sqlite3 *db, const char *name, int encoding, voi
         (void)snprintf(c->name, sizeof c->name, "%s", name);
         c->next = db->collations;
         db->collations = c;
+        shim_changed(db);
     }
     shim_unlock(db);
     return code;

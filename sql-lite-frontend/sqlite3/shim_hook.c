@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* shim_hook.c: hooks, the origins and metadata of columns, and the state of the transaction. */
+/* shim_hook.c: hooks, the metadata of columns, and the state of transactions and statements. */
 #include <string.h>
 
 #include "sql-lite-frontend/sqlite3/shim.h"
@@ -71,6 +71,7 @@ void *sqlite3_profile(sqlite3 *db, void (*fn)(void *, const char *, sqlite3_uint
     before = db->profile_context;
     db->profile = fn;
     db->profile_context = context;
+    shim_changed(db);
     shim_unlock(db);
     return before;
 }
@@ -96,6 +97,76 @@ int sqlite3_collation_needed16(sqlite3 *db, void *context,
     db->needed_context = context;
     shim_unlock(db);
     return SQLITE_OK;
+}
+
+/* ---- the WAL hook, which follows a statement that has committed ---------------------------- */
+
+enum { WAL_DATABASES_MAX = 32, WAL_PAGE_BYTES = 4096 };
+
+/* What db->wal_context points to while there is a hook. */
+struct wal_hook {
+    int (*fn)(void *, sqlite3 *, const char *, int);
+    void *context;
+    /* By database: its last commit before the statement, and its log's pages if it has another. */
+    uint64_t commits[WAL_DATABASES_MAX];
+    int pages[WAL_DATABASES_MAX];
+};
+
+void *sqlite3_wal_hook(sqlite3 *db, int (*fn)(void *, sqlite3 *, const char *, int), void *context)
+{
+    struct wal_hook *old, *hook = fn ? shim_new(sizeof *hook) : NULL;
+    void *before;
+
+    if (hook) *hook = (struct wal_hook){.fn = fn, .context = context};
+    shim_lock(db);
+    if (fn && !hook) (void)shim_note(db, SDB_NOMEM);
+    old = db->wal_context;
+    db->wal_context = hook;
+    shim_changed(db);
+    shim_unlock(db);
+    before = old ? old->context : NULL;
+    free(old);
+    return before;
+}
+
+/* Looks at the files whose write lock the connection holds, so that any commit is its own. */
+void shim_wal_note_commits(const sqlite3 *db, bool is_after)
+{
+    struct wal_hook *hook = db->wal_context;
+    sdb_db *handle;
+
+    for (unsigned i = 0; hook && i < WAL_DATABASES_MAX && sdb_sql_database(db->sql, i, &handle);
+         i++) {
+        const struct hold *hold = db->holds;
+        sdb_stats stats = {.size = sizeof stats};
+
+        while (hold && hold->database->db != handle) hold = hold->next;
+        if (!hold || !hold->writes || !hold->database->file || sdb_stat(handle, &stats) != SDB_OK)
+            continue;
+        if (is_after && stats.commit_sequence != hook->commits[i])
+            hook->pages[i] = (int)(stats.log_bytes / WAL_PAGE_BYTES % INT32_MAX) + 1;
+        hook->commits[i] = stats.commit_sequence;
+    }
+}
+
+/* The hook may run statements, and replace itself. Its error does not undo the commit. */
+void shim_wal_call_hook(sqlite3_stmt *s)
+{
+    sqlite3 *db = s->db;
+
+    for (unsigned i = 0; db->wal_context && i < WAL_DATABASES_MAX; i++) {
+        struct wal_hook *hook = db->wal_context;
+        const int pages = hook->pages[i];
+        const char *schema = pages ? sqlite3_db_name(db, (int)i) : NULL;
+
+        hook->pages[i] = 0;
+        if (schema && s->code == SQLITE_OK) s->code = hook->fn(hook->context, db, schema, pages);
+    }
+    shim_note_ok(db);
+    if (s->code == SQLITE_OK) return;
+    sdb_stmt_reset(s->stmt);
+    s->has_row = false;
+    (void)shim_fail(db, s->code, sqlite3_errstr(s->code));
 }
 
 /* ---- where columns come from -------------------------------------------------------------- */
@@ -160,4 +231,14 @@ int sqlite3_txn_state(sqlite3 *db, const char *schema)
         if (hold->writes && (!schema || hold->database == d)) state = WRITING;
     shim_unlock(db);
     return state;
+}
+
+/* Only runs are counted. EXPLAIN ANALYZE has sdb's other counters. */
+int sqlite3_stmt_status(sqlite3_stmt *stmt, int what, int reset)
+{
+    enum { STATUS_RUN = 6 };
+    const int count = stmt && what == STATUS_RUN ? stmt->runs : 0;
+
+    if (count && reset) stmt->runs = 0;
+    return count;
 }

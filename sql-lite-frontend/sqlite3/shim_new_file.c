@@ -99,6 +99,7 @@ static int encrypt_when_closed(sqlite3 *db, const char *path)
 int shim_encrypt_new_file(sqlite3 *db)
 {
     db->database->is_evicted = true;
+    shim_changed(db);
     return encrypt_when_closed(db, db->filename);
 }
 

@@ -546,8 +546,7 @@ static void leave(sqlite3 *db)
 {
     sdb_sql_close(db->sql);
     db->sql = NULL;
-    sqlite3_free(db->pending);
-    db->pending = NULL;
+    shim_forget_pending(db);
     free(db->filename);
     db->filename = NULL;
     if (!db->database) return;

@@ -284,7 +284,7 @@ void sqlite3_set_last_insert_rowid(sqlite3 *db, sqlite3_int64 number)
 
 int sqlite3_get_autocommit(sqlite3 *db)
 {
-    return !db->sql || (!db->pending && !sdb_sql_txn(db->sql));
+    return !db->sql || (!shim_has_pending(db) && !sdb_sql_txn(db->sql));
 }
 
 /* ---- settings ----------------------------------------------------------------------------- */
@@ -351,6 +351,7 @@ int shim_progress(void *context)
 void shim_watch(sqlite3 *db, sdb_sql *sql)
 {
     if (!sql) return; /* the open has failed */
+    shim_changed(db);
     sdb_sql_on_progress(sql, db->progress ? shim_progress : NULL, db);
     sdb_sql_on_sqlite_access(sql, db->authorize ? authorize : NULL, db);
     shim_hook(db, sql);
@@ -437,6 +438,7 @@ int sqlite3_trace_v2(sqlite3 *db, unsigned mask, int (*fn)(unsigned, void *, voi
     db->trace_mask = fn ? mask : 0;
     db->trace = mask ? fn : NULL;
     db->trace_context = context;
+    shim_changed(db);
     shim_unlock(db);
     return SQLITE_OK;
 }
@@ -496,6 +498,7 @@ void *sqlite3_trace(sqlite3 *db, void (*fn)(void *, const char *), void *context
     db->trace_mask = 0;
     db->told = fn;
     db->told_context = context;
+    shim_changed(db);
     shim_unlock(db);
     return before;
 }

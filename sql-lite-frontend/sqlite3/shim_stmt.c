@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* shim_stmt.c: statements prepared and run. */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <sdb/locking.h>
 
+#include "engine/base/inline.h"
 #include "sql-lite-frontend/sqlite3/bridge.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "sql-lite-frontend/sqlite3/shim_reader.h"
@@ -53,6 +55,7 @@ static sqlite3_stmt *new_stmt(sqlite3 *db, sdb_stmt *stmt, const char *text, siz
     s->ignored = db->ignored;
     s->authorizers = db->authorizers;
     s->db = db;
+    s->version = sdb__sql_version(db->sql);
     s->next = db->stmts;
     if (s->next) s->next->before = s;
     db->stmts = s;
@@ -222,6 +225,7 @@ static void exchange_plans(sqlite3_stmt *s, sqlite3_stmt *other)
     s->kind = other->kind;
     s->ignored = other->ignored;
     s->authorizers = other->authorizers;
+    s->checked_version = 0;
     other->stmt = old_plan;
     other->text = s->original_text ? old_text : NULL;
     if (!s->original_text) s->original_text = old_text;
@@ -247,75 +251,6 @@ int sqlite3_stmt_explain(sqlite3_stmt *stmt, int mode)
     free(text);
     shim_unlock(stmt->db);
     return code;
-}
-
-/* ---- the WAL hook, which follows a statement that has committed ---------------------------- */
-
-enum { WAL_DATABASES_MAX = 32, WAL_PAGE_BYTES = 4096 };
-
-/* What db->wal_context points to while there is a hook. */
-struct wal_hook {
-    int (*fn)(void *, sqlite3 *, const char *, int);
-    void *context;
-    /* By database: its last commit before the statement, and its log's pages if it has another. */
-    uint64_t commits[WAL_DATABASES_MAX];
-    int pages[WAL_DATABASES_MAX];
-};
-
-void *sqlite3_wal_hook(sqlite3 *db, int (*fn)(void *, sqlite3 *, const char *, int), void *context)
-{
-    struct wal_hook *old, *hook = fn ? shim_new(sizeof *hook) : NULL;
-    void *before;
-
-    if (hook) *hook = (struct wal_hook){.fn = fn, .context = context};
-    shim_lock(db);
-    if (fn && !hook) (void)shim_note(db, SDB_NOMEM);
-    old = db->wal_context;
-    db->wal_context = hook;
-    shim_unlock(db);
-    before = old ? old->context : NULL;
-    free(old);
-    return before;
-}
-
-/* Looks at the files whose write lock the connection holds, so that any commit is its own. */
-static void note_commits(const sqlite3 *db, bool is_after)
-{
-    struct wal_hook *hook = db->wal_context;
-    sdb_db *handle;
-
-    for (unsigned i = 0; hook && i < WAL_DATABASES_MAX && sdb_sql_database(db->sql, i, &handle);
-         i++) {
-        const struct hold *hold = db->holds;
-        sdb_stats stats = {.size = sizeof stats};
-
-        while (hold && hold->database->db != handle) hold = hold->next;
-        if (!hold || !hold->writes || !hold->database->file || sdb_stat(handle, &stats) != SDB_OK)
-            continue;
-        if (is_after && stats.commit_sequence != hook->commits[i])
-            hook->pages[i] = (int)(stats.log_bytes / WAL_PAGE_BYTES % INT32_MAX) + 1;
-        hook->commits[i] = stats.commit_sequence;
-    }
-}
-
-/* The hook may run statements, and replace itself. Its error does not undo the commit. */
-static void call_wal_hook(sqlite3_stmt *s)
-{
-    sqlite3 *db = s->db;
-
-    for (unsigned i = 0; db->wal_context && i < WAL_DATABASES_MAX; i++) {
-        struct wal_hook *hook = db->wal_context;
-        const int pages = hook->pages[i];
-        const char *schema = pages ? sqlite3_db_name(db, (int)i) : NULL;
-
-        hook->pages[i] = 0;
-        if (schema && s->code == SQLITE_OK) s->code = hook->fn(hook->context, db, schema, pages);
-    }
-    shim_note_ok(db);
-    if (s->code == SQLITE_OK) return;
-    sdb_stmt_reset(s->stmt);
-    s->has_row = false;
-    (void)shim_fail(db, s->code, sqlite3_errstr(s->code));
 }
 
 /* ---- running ------------------------------------------------------------------------------ */
@@ -345,25 +280,26 @@ static uint64_t now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 
-/* Tells who wants to know how long the run took that ends. */
-static inline void tell_time(sqlite3_stmt *s)
+static APART void report_time(sqlite3_stmt *s)
 {
     const sqlite3 *db = s->db;
-    sqlite3_uint64 took;
+    sqlite3_uint64 took = now_ns() - s->begun_ns;
 
-    if (!s->begun_ns) return;
-    took = now_ns() - s->begun_ns;
     s->begun_ns = 0;
     if (db->profile) db->profile(db->profile_context, s->text, took);
     if (db->trace && db->trace_mask & SQLITE_TRACE_PROFILE)
         (void)db->trace(SQLITE_TRACE_PROFILE, db->trace_context, s, &took);
 }
 
-/* The collation of a column is missed only when the statement runs: then it begins anew. */
-static sdb_status step_asking(sqlite3_stmt *s)
+/* Tells who wants to know how long the run took that ends. */
+static inline void tell_time(sqlite3_stmt *s)
 {
-    sdb_status status = sdb_stmt_step(s->stmt);
+    if (SELDOM(s->begun_ns)) report_time(s);
+}
 
+/* The collation of a column is missed only when the statement runs: then it begins anew. */
+static sdb_status step_asking(sqlite3_stmt *s, sdb_status status)
+{
     for (int asked = 0; status == SDB_INVALID && !s->has_row && asked < ASKED_MOST; asked++) {
         (void)shim_note(s->db, status);
         if (!ask_for_collation(s->db)) break;
@@ -389,13 +325,64 @@ static int reauthorize(sqlite3_stmt *s)
     s->stmt = stmt;
     s->ignored = db->ignored;
     s->authorizers = db->authorizers;
+    s->checked_version = 0;
     return SQLITE_OK;
 }
 
-/* Prepares the transaction for a statement. *out_done: the statement has nothing more to do. */
-static int start(sqlite3_stmt *s, bool *out_done)
+static bool controls_txn(const sqlite3_stmt *s)
 {
-    if (s->kind != KIND_OTHER && s->kind != KIND_TIMEOUT && s->kind != KIND_COPY) {
+    return s->kind != KIND_OTHER && s->kind != KIND_TIMEOUT && s->kind != KIND_COPY;
+}
+
+static unsigned find_needs(const sqlite3_stmt *s)
+{
+    const sqlite3 *db = s->db;
+    unsigned needs = 0;
+    int32_t id;
+
+    if (db->collations || db->trace_mask || db->told || db->profile || db->progress)
+        needs |= SHIM_NEEDS_CALLBACKS;
+    if ((controls_txn(s) && (s->ignored || s->authorizers != db->authorizers)) ||
+        db->database->is_evicted || db->database->copy_stamp || s->new_key ||
+        s->flags & SQLITE_PREPARE_NO_VTAB || sdb_stmt_sets_application_id(s->stmt, &id))
+        needs |= SHIM_NEEDS_SETUP;
+    if (!shim_txn_covers(s)) needs |= SHIM_NEEDS_LOCKS;
+    return db->wal_context ? needs | SHIM_NEEDS_WAL_HOOK : needs;
+}
+
+static APART void check_connection(sqlite3_stmt *s)
+{
+    s->needs = find_needs(s);
+    s->may_hold_locks = true; /* the change may have ended a transaction */
+    /* The locks that it is about to take in a transaction will serve its next execution too. */
+    s->checked_version =
+        s->needs & SHIM_NEEDS_LOCKS && sdb__sql_is_in_begin(s->db->sql) ? 0 : *s->version;
+}
+
+/* Checks the connection if it has changed. At the debug level it always does, and compares. */
+static INLINE unsigned needs_of(sqlite3_stmt *s)
+{
+    if (SELDOM(s->checked_version != *s->version)) check_connection(s);
+    assert(s->needs == find_needs(s));
+    return s->needs;
+}
+
+/* Returns whether the progress handler cancels it: a short statement would never ask that. */
+static APART bool announce_run(sqlite3_stmt *s)
+{
+    sqlite3 *db = s->db;
+
+    if (db->collations && !db->steps && !shim_is_reading(db)) shim_collations_forget(db);
+    if (!s->internal) trace(s);
+    if (!s->internal && (db->profile || db->trace_mask & SQLITE_TRACE_PROFILE))
+        s->begun_ns = now_ns();
+    return db->progress && (s->kind == KIND_OTHER || s->kind == KIND_COPY) && shim_progress(db);
+}
+
+/* *out_done: the statement has nothing more to do. */
+static APART int set_up(sqlite3_stmt *s, bool *out_done)
+{
+    if (controls_txn(s)) {
         int code = reauthorize(s);
 
         *out_done = s->ignored;
@@ -412,7 +399,7 @@ static int start(sqlite3_stmt *s, bool *out_done)
     if (s->flags & SQLITE_PREPARE_NO_VTAB && s->kind == KIND_OTHER &&
         shim_refuse_virtual_tables(s->db, s->text, -1, s->flags) != SQLITE_OK)
         return s->db->code;
-    return shim_txn_before(s, out_done);
+    return shim_check_application_id(s) == SQLITE_OK ? SQLITE_OK : s->db->code;
 }
 
 /* An interrupt stops all active statements, and those that start before the last has ended. */
@@ -421,7 +408,7 @@ static bool is_interrupted(const sqlite3_stmt *s)
     return atomic_load_explicit(&s->db->interrupted, memory_order_relaxed) && !s->internal;
 }
 
-static int fail_interrupted(sqlite3_stmt *s)
+static APART int fail_interrupted(sqlite3_stmt *s)
 {
     sdb_stmt_reset(s->stmt);
     s->has_row = false;
@@ -444,47 +431,42 @@ static bool counts_as_write(const sqlite3_stmt *s)
     return code == SQLITE_CONSTRAINT && sdb_sql_changes(s->db->sql) > 0;
 }
 
-static int step(sqlite3_stmt *s)
+/* Starts an execution. SQLITE_OK: its statement is to be stepped. */
+static INLINE int start(sqlite3_stmt *s)
 {
     sqlite3 *db = s->db;
-    bool done = false, watches_commit = false;
-    sdb_status status;
+    unsigned needs = needs_of(s);
+    bool done = false;
+    int code = SQLITE_OK;
 
-    if (is_interrupted(s)) {
-        if (db->steps || shim_is_reading(db)) return fail_interrupted(s);
-        atomic_store(&db->interrupted, false);
+    s->has_run = true;
+    s->runs += s->runs < INT32_MAX;
+    if (SELDOM(needs & SHIM_NEEDS_CALLBACKS)) {
+        if (announce_run(s)) return s->code = shim_fail(db, SQLITE_INTERRUPT, "interrupted");
+        needs = needs_of(s);
     }
-    if (!s->has_row) {
-        s->has_run = true;
-        s->runs += s->runs < INT32_MAX;
-        if (db->collations && !db->steps && !shim_is_reading(db)) shim_collations_forget(db);
-        if (!s->internal) trace(s);
-        if (!s->internal && (db->profile || db->trace_mask & SQLITE_TRACE_PROFILE))
-            s->begun_ns = now_ns();
-        /* short statements would never ask: they read too few rows */
-        if (db->progress && (s->kind == KIND_OTHER || s->kind == KIND_COPY) && shim_progress(db))
-            return s->code = shim_fail(db, SQLITE_INTERRUPT, "interrupted");
-        s->code = start(s, &done);
-        if (s->code != SQLITE_OK) {
-            sdb_stmt_refused(s->stmt);
-            shim_txn_after(db, false);
-            return shim_code(db);
-        }
-        if (done) tell_time(s);
-        if (done) return SQLITE_DONE;
-        if (is_interrupted(s)) return fail_interrupted(s); /* while it waited to write */
-        watches_commit = db->wal_context && !db->steps &&
-                         (s->kind != KIND_OTHER || !sdb_sql_txn(db->sql));
-        if (watches_commit) note_commits(db, false);
+    if (SELDOM(needs & SHIM_NEEDS_SETUP)) {
+        code = set_up(s, &done);
+        needs = needs_of(s);
     }
-    db->steps++;
-    status = step_asking(s);
-    db->steps--;
-    if (status == SDB_OK && s->has_row) { /* a further row changes nothing of the transaction */
-        shim_note_ok(db);
-        return SQLITE_ROW;
+    if (!(needs & SHIM_NEEDS_LOCKS)) shim_set_owner_timeout(db);
+    else if (code == SQLITE_OK && !done) code = shim_txn_before(s, &done);
+    s->code = code;
+    if (SELDOM(code != SQLITE_OK)) {
+        sdb_stmt_refused(s->stmt);
+        shim_txn_after(db, false);
+        return shim_code(db);
     }
-    s->has_row = status == SDB_OK;
+    if (done) tell_time(s);
+    if (done) return SQLITE_DONE;
+    return SELDOM(is_interrupted(s)) ? fail_interrupted(s) : SQLITE_OK; /* while it waited */
+}
+
+/* Ends a step that has failed, or may have to release locks. */
+static APART int settle_step(sqlite3_stmt *s, sdb_status status, bool watches_commit)
+{
+    sqlite3 *db = s->db;
+
     if (status == SDB_OK || status == SDB_END) shim_note_ok(db);
     else (void)shim_note(db, status);
     s->code = db->code;
@@ -492,11 +474,50 @@ static int step(sqlite3_stmt *s)
     db->attach_code = SQLITE_OK;
     if (!s->has_row) tell_time(s);
     watches_commit = watches_commit && s->code == SQLITE_OK && !sdb_sql_txn(db->sql);
-    if (watches_commit) note_commits(db, true);
+    if (watches_commit) shim_wal_note_commits(db, true);
+    s->may_hold_locks = false;
     shim_txn_after(db, counts_as_write(s));
-    if (watches_commit) call_wal_hook(s);
+    if (watches_commit) shim_wal_call_hook(s);
     if (s->code != SQLITE_OK) return shim_code(db);
     return s->has_row ? SQLITE_ROW : SQLITE_DONE;
+}
+
+static INLINE int step(sqlite3_stmt *s)
+{
+    sqlite3 *db = s->db;
+    const bool had_row = s->has_row;
+    bool watches_commit = false;
+    sdb_status status;
+
+    if (SELDOM(is_interrupted(s))) {
+        if (db->steps || shim_is_reading(db)) return fail_interrupted(s);
+        atomic_store(&db->interrupted, false);
+    }
+    if (!had_row) {
+        const int code = start(s);
+
+        if (code != SQLITE_OK) return code;
+        watches_commit = SELDOM(s->needs & SHIM_NEEDS_WAL_HOOK) && !db->steps &&
+                         (s->kind != KIND_OTHER || !sdb_sql_txn(db->sql));
+        if (watches_commit) shim_wal_note_commits(db, false);
+    }
+    db->steps++;
+    status = sdb_stmt_step(s->stmt);
+    if (SELDOM(status == SDB_INVALID)) status = step_asking(s, status);
+    db->steps--;
+    s->has_row = status == SDB_OK;
+    /* A further row changes nothing of the transaction. */
+    if (!(had_row && s->has_row) &&
+        ((status != SDB_OK && status != SDB_END) || s->may_hold_locks || watches_commit ||
+         s->checked_version != *s->version || s->begun_ns || db->writing_blobs))
+        return settle_step(s, status, watches_commit);
+    shim_note_ok(db);
+    return s->has_row ? SQLITE_ROW : SQLITE_DONE;
+}
+
+static APART int step_as_reader(sqlite3_stmt *s)
+{
+    return step(s);
 }
 
 /* A write to the copy of a SQLite file gets a message that says how to make it writable. */
@@ -525,7 +546,7 @@ static void quote_existing_name(const sqlite3_stmt *s)
 }
 
 /* Returns what sqlite3_step returns for a statement that has failed with `code`. */
-static int end_with_error(sqlite3_stmt *s, int code)
+static APART int end_with_error(sqlite3_stmt *s, int code)
 {
     sqlite3 *db = s->db;
 
@@ -554,7 +575,7 @@ int sqlite3_step(sqlite3_stmt *stmt)
     int code;
 
     if (shim_refuses(db)) return SQLITE_MISUSE;
-    shim_lock(db);
+    (void)pthread_mutex_lock(&db->mutex);
     was_internal = db->internal;
     outer = db->stepping;
     db->internal = stmt->internal;
@@ -562,7 +583,7 @@ int sqlite3_step(sqlite3_stmt *stmt)
     stmt->stepping = true;
     atomic_store_explicit(&stmt->row_columns, 0, memory_order_relaxed);
     shim_waits_begin(db, &waits);
-    code = db->reader ? shim_reader_step(step, stmt) : step(stmt);
+    code = SELDOM(db->reader) ? shim_reader_step(step_as_reader, stmt) : step(stmt);
     shim_waits_end(&waits);
     if (code == SQLITE_ROW) shim_copy_row(stmt);
     stmt->stepping = false;
@@ -601,8 +622,8 @@ int sqlite3_reset(sqlite3_stmt *stmt)
 
     if (!stmt) return SQLITE_OK;
     if (shim_refuses(db)) return SQLITE_MISUSE;
-    shim_lock(db);
-    sdb_stmt_reset(stmt->stmt);
+    (void)pthread_mutex_lock(&db->mutex);
+    if (stmt->has_row || stmt->stepping) sdb_stmt_reset(stmt->stmt); /* otherwise it has stopped */
     tell_time(stmt);
     stmt->has_row = false;
     atomic_store_explicit(&stmt->row_columns, 0, memory_order_relaxed);
@@ -670,14 +691,4 @@ int shim_run_internal(sqlite3 *db, sqlite3_int64 *out_value, const char *format,
     if (code != SQLITE_OK) return code;
     if (sqlite3_step(stmt) == SQLITE_ROW && out_value) *out_value = sqlite3_column_int64(stmt, 0);
     return sqlite3_finalize(stmt);
-}
-
-/* Only runs are counted. EXPLAIN ANALYZE has sdb's other counters. */
-int sqlite3_stmt_status(sqlite3_stmt *stmt, int what, int reset)
-{
-    enum { STATUS_RUN = 6 };
-    const int count = stmt && what == STATUS_RUN ? stmt->runs : 0;
-
-    if (count && reset) stmt->runs = 0;
-    return count;
 }

@@ -255,7 +255,8 @@ static void add_character(sqlite3_str *o, const struct directive *d, unsigned co
     for (size_t i = size - 1; i > 0; i--, code >>= 6) bytes[i] = (char)(0x80 | (code & 0x3f));
     bytes[0] = (char)(size == 1 ? code : 0xf00u >> size | (code & 0x7fu >> size));
     if (!d->left) fill(o, d->width - count);
-    for (int i = 0; i < count && !shim_str_is_full(o); i++) add(o, bytes, size);
+    if (size == 1) sqlite3_str_appendchar(o, count, bytes[0]);
+    for (int i = 0; size > 1 && i < count && !shim_str_is_full(o); i++) add(o, bytes, size);
     if (d->left) fill(o, d->width - count);
 }
 

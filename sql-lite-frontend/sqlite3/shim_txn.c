@@ -474,21 +474,25 @@ void shim_txn_leave(sqlite3 *db, struct hold *hold)
 
 /* ---- what was put off --------------------------------------------------------------------- */
 
-static int put_off(sqlite3 *db, const char *text)
+static int put_off_savepoint(sqlite3 *db, const char *text)
 {
     /* The separator ends a trailing comment of either kind. */
-    char *pending = sqlite3_mprintf("%s%s\n/**/;", db->pending ? db->pending : "", text);
+    char *pending = sqlite3_mprintf("%s%s\n/**/;",
+                                    db->pending_savepoints ? db->pending_savepoints : "", text);
 
     if (!pending) return shim_note(db, SDB_NOMEM);
-    sqlite3_free(db->pending);
-    db->pending = pending;
+    sqlite3_free(db->pending_savepoints);
+    db->pending_savepoints = pending;
+    shim_changed(db);
     return SQLITE_OK;
 }
 
-static void forget(sqlite3 *db)
+void shim_forget_pending(sqlite3 *db)
 {
-    sqlite3_free(db->pending);
-    db->pending = NULL;
+    if (db->pending_savepoints) sqlite3_free(db->pending_savepoints);
+    db->pending_savepoints = NULL;
+    db->has_pending_begin = false;
+    shim_changed(db);
 }
 
 /*
@@ -498,23 +502,27 @@ static void forget(sqlite3 *db)
 static int begin_pending(sqlite3 *db)
 {
     const bool was_internal = db->internal;
+    sdb_status status;
     int code;
 
-    if (!db->pending) return SQLITE_OK;
+    if (!shim_has_pending(db)) return SQLITE_OK;
     db->internal = true;
-    code = shim_note(db, sdb_sql_exec(db->sql, db->pending, NULL, NULL));
+    status = db->has_pending_begin ? sdb__sql_begin(db->sql) : SDB_OK;
+    if (status == SDB_OK && db->pending_savepoints)
+        status = sdb_sql_exec(db->sql, db->pending_savepoints, NULL, NULL);
+    code = shim_note(db, status);
     if (code != SQLITE_OK && sdb_sql_txn(db->sql)) {
         sdb_sql_on_rollback(db->sql, NULL, NULL);
         (void)!sdb_sql_exec(db->sql, "ROLLBACK", NULL, NULL);
         shim_hook(db, db->sql);
     }
     db->internal = was_internal;
-    if (code == SQLITE_OK || sdb_sql_txn(db->sql)) forget(db);
+    if (code == SQLITE_OK || sdb_sql_txn(db->sql)) shim_forget_pending(db);
     return code;
 }
 
 /* The busy timeout also bounds the wait for an owner that is stopped. */
-static void set_owner_timeout(const sqlite3 *db)
+void shim_set_owner_timeout(const sqlite3 *db)
 {
     const int ms = db->busy_ms > OWNER_TIMEOUT_MIN_MS ? db->busy_ms : OWNER_TIMEOUT_MIN_MS;
 
@@ -527,7 +535,7 @@ static int lock_and_begin(sqlite3 *db, sdb_stmt *stmt, bool writes, const char *
 {
     int code = SQLITE_OK;
 
-    set_owner_timeout(db);
+    shim_set_owner_timeout(db);
     for (struct hold *hold = db->holds; hold; hold = hold->next) {
         if (writes) hold->took = false;
         if (code != SQLITE_OK || hold->writes) continue;
@@ -569,7 +577,7 @@ static int join_all_committers(sqlite3 *db)
 {
     int code = SQLITE_OK;
 
-    set_owner_timeout(db);
+    shim_set_owner_timeout(db);
     for (struct hold *hold = db->holds; hold && code == SQLITE_OK; hold = hold->next)
         if (hold->has_changes && !hold->writes && !hold->is_committing)
             code = join_committers(db, hold);
@@ -588,13 +596,18 @@ static APART int admit_statement(sqlite3_stmt *stmt, bool *out_done)
     bool writes = stmt->kind == KIND_BEGIN_NOW ||
                   (stmt->kind == KIND_OTHER && !sdb_stmt_reads_only(stmt->stmt));
 
+    stmt->may_hold_locks = true;
     *out_done = stmt->kind != KIND_TIMEOUT;
     if (stmt->kind == KIND_TIMEOUT) return SQLITE_OK; /* it needs no snapshot: BEGIN still waits */
-    if (stmt->kind == KIND_BEGIN && !db->pending && !sdb_sql_txn(db->sql))
-        return put_off(db, "BEGIN");
-    if (stmt->kind == KIND_SAVEPOINT && !sdb_sql_txn(db->sql)) return put_off(db, stmt->text);
-    if (db->pending && (stmt->kind == KIND_COMMIT || stmt->kind == KIND_ROLLBACK)) {
-        forget(db);
+    if (stmt->kind == KIND_BEGIN && !shim_has_pending(db) && !sdb_sql_txn(db->sql)) {
+        db->has_pending_begin = true;
+        shim_changed(db);
+        return SQLITE_OK;
+    }
+    if (stmt->kind == KIND_SAVEPOINT && !sdb_sql_txn(db->sql))
+        return put_off_savepoint(db, stmt->text);
+    if (shim_has_pending(db) && (stmt->kind == KIND_COMMIT || stmt->kind == KIND_ROLLBACK)) {
+        shim_forget_pending(db);
         if (stmt->kind == KIND_ROLLBACK && db->rolled_back)
             db->rolled_back(db->rolled_back_context);
         return SQLITE_OK;
@@ -612,12 +625,21 @@ static bool holds_all_locks(const sqlite3 *db)
     return sdb_sql_txn(db->sql) && !db->is_concurrent;
 }
 
+static inline bool is_admitted(const sqlite3_stmt *stmt)
+{
+    return !shim_has_pending(stmt->db) &&
+           (holds_all_locks(stmt->db) || sdb_stmt_is_admitted(stmt->stmt));
+}
+
+bool shim_txn_covers(const sqlite3_stmt *stmt)
+{
+    return sdb__sql_is_in_begin(stmt->db->sql) && is_admitted(stmt);
+}
+
 int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
 {
-    if (shim_check_application_id(stmt) != SQLITE_OK) return stmt->db->code;
-    if (stmt->db->pending || !(holds_all_locks(stmt->db) || sdb_stmt_is_admitted(stmt->stmt)))
-        return admit_statement(stmt, out_done);
-    set_owner_timeout(stmt->db);
+    if (!is_admitted(stmt)) return admit_statement(stmt, out_done);
+    shim_set_owner_timeout(stmt->db);
     *out_done = false;
     return SQLITE_OK;
 }

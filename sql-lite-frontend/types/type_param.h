@@ -54,6 +54,12 @@ static inline bool is_spelled_number(enum strict_type spelled)
     return spelled != STRICT_BOOLEAN && strict_is_number(strict_of(spelled));
 }
 
+/* Whether a new value of the same type may need another plan. */
+static inline bool param_type_depends_on_value(const struct param_type *param)
+{
+    return param->plan_is_incomplete || param->plan_needs_excess || param->plan_needs_spelling;
+}
+
 static inline bool param_type_has_changed(const struct param_type *param)
 {
     const struct bound_type *bound = &param->bound, *planned = &param->planned;

@@ -209,6 +209,55 @@ START_TEST(an_update_to_an_equal_value_of_another_type_reaches_the_index)
 }
 END_TEST
 
+/* ---- lookups ------------------------------------------------------------------------------ */
+
+/* Around the memory of a lookup, a leaf's limit, the size of chunks and that of partial reads. */
+static const int text_sizes[] = {0, 1, 1000, 1016, 1017, 1018, 1030, 2100, 4100, 40000};
+
+/* The trigger reads and replaces rows while the old one is still needed for the index. */
+START_TEST(the_row_of_a_lookup_outlasts_other_reads_and_writes)
+{
+    char text[800];
+
+    (void)snprintf(text, sizeof text,
+                   "CREATE TABLE d(id INTEGER PRIMARY KEY, k UNIQUE, body); CREATE TABLE log(x);"
+                   "CREATE INDEX by_end ON d(substr(body, -3));"
+                   "INSERT INTO d SELECT value, 'k' || value, substr(printf('%%.*c', %d + 1,"
+                   "  char(96 + value)), 2) FROM generate_series(1, 4);"
+                   "CREATE TEMP TABLE was AS SELECT * FROM d;"
+                   "CREATE TRIGGER x AFTER UPDATE ON d BEGIN"
+                   "  DELETE FROM d WHERE id = 9;"
+                   "  INSERT INTO d SELECT 9, 'k9', body FROM d WHERE id = 4;"
+                   "  INSERT INTO log VALUES (old.body || new.body); END; %s",
+                   text_sizes[_i / 2],
+                   _i % 2 ? "BEGIN; UPDATE d SET id = id; DELETE FROM log" : "");
+    DO(text);
+    DO("UPDATE d SET k = 'new' WHERE id = 1; UPDATE d SET id = 20 WHERE k = 'k2';"
+       "INSERT INTO d(k) VALUES ('k3') ON CONFLICT(k) DO UPDATE SET k = 'third'");
+    GIVES("SELECT count(*) FROM log JOIN was ON id = log.rowid WHERE x = body || body", "3");
+    GIVES("SELECT d.body = was.body FROM d, was WHERE d.k = 'k2' AND was.id = 2", "1");
+    GIVES("DELETE FROM d WHERE k = 'new' RETURNING body = (SELECT body FROM was WHERE id = 1)",
+          "1");
+    GIVES("PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+START_TEST(a_lookup_finds_what_a_scan_finds)
+{
+    static const char *const keys[] = {"7", "7.0", "7.5", "'7'", "'7x'", "NULL", "x'37'", "-0.0",
+                                       "1e19", "-9223372036854775808", "3001"};
+    char text[400];
+
+    DO("INSERT INTO t VALUES (0, 0, 'zero'), (-9223372036854775808, 1, 'least')");
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        (void)snprintf(text, sizeof text,
+                       "SELECT (SELECT b FROM t WHERE id = %s) IS"
+                       "  (SELECT b FROM t WHERE (id = %s) + 0)", keys[i], keys[i]);
+        GIVES(text, "1");
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("skipped_work");
@@ -228,6 +277,9 @@ int main(void)
     tcase_add_loop_test(cases, a_replace_that_keeps_shared_keys_equals_a_delete_and_an_insert, 0,
                         2 * REPLACED_TABLES);
     tcase_add_test(cases, an_update_to_an_equal_value_of_another_type_reaches_the_index);
+    tcase_add_loop_test(cases, the_row_of_a_lookup_outlasts_other_reads_and_writes, 0,
+                        2 * sizeof text_sizes / sizeof *text_sizes);
+    tcase_add_test(cases, a_lookup_finds_what_a_scan_finds);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -336,7 +336,8 @@ sdb_status frame_table_hide(sdb_sql *sql, const char *name)
 
     if (!method || method->vectors != &frame_vectors)
         return FAIL(SDB_INVALID, "no such data frame: %s", name);
-    ((struct data_frame *)method)->hidden_at = ++sql->settings;
+    session_expire_plans(sql);
+    ((struct data_frame *)method)->hidden_at = sql->settings;
     return SDB_OK;
 }
 

@@ -5,7 +5,7 @@
  * A cursor reads one row ahead, so that its statement ends as soon as the last row is fetched.
  */
 #include "bindings/python/src/binding.h"
-#include "bindings/python/src/point_lookup.h"
+#include "sql-lite-frontend/api/front_end.h"
 
 static struct statement *statement_of(const Cursor *self)
 {
@@ -438,7 +438,7 @@ static PyObject *get_has_last_row(Cursor *self, void *Py_UNUSED(closure))
 {
     return PyBool_FromLong(self->statement && !self->connection->depth &&
                            !has_row_callbacks(self) &&
-                           is_point_lookup(bridge_stmt(statement_of(self)->stmt)));
+                           sdb__stmt_is_on_only_row(bridge_stmt(statement_of(self)->stmt)));
 }
 
 static PyMethodDef cursor_methods[] = {

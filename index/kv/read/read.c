@@ -42,6 +42,7 @@ struct reading {
     bool pins;            /* a large value goes to `cached` instead */
     bool omits_large;     /* sdb__get_unless_large */
     bool is_extent, found;
+    const struct btree_expected *place; /* of the key in a B+tree; may be NULL */
     const struct value_range *range; /* of a large value; NULL: all of it */
     struct cached_extent *cached;    /* pinned, if the cache has that */
     struct extent extent;            /* not set if all of it is cached and wanted */
@@ -230,7 +231,8 @@ static inline sdb_status locate(sdb_keyspace **keyspace, struct reading *r)
         *keyspace = lsm->large;
         r->keyspace = lsm->large->tree.id;
     }
-    TRY(sdb__btree_get(&(*keyspace)->tree, r->key, take_value, r));
+    TRY(r->place ? sdb__btree_get_expected(&(*keyspace)->tree, r->place, r->key, take_value, r)
+                 : sdb__btree_get(&(*keyspace)->tree, r->key, take_value, r));
     return r->found ? SDB_OK : SDB_NOTFOUND;
 }
 
@@ -271,13 +273,13 @@ sdb_status sdb__read_unless_large(sdb_keyspace *keyspace, struct bytes key, uint
     return SDB_OK;
 }
 
-sdb_status sdb__read_pinned(sdb_keyspace *keyspace, struct bytes key,
-                            const struct snapshot *snapshot, bool omits_large,
-                            struct read_value *value, uint64_t *out_expiry)
+sdb_status sdb__read_pinned_at(sdb_keyspace *keyspace, const struct btree_expected *place,
+                               struct bytes key, const struct snapshot *snapshot, bool omits_large,
+                               struct read_value *value, uint64_t *out_expiry)
 {
     struct reading r = {.db = keyspace->db, .key = key, .snapshot = snapshot,
                         .now_ms = snapshot->now_ms, .value = &value->copy, .pins = true,
-                        .omits_large = omits_large};
+                        .omits_large = omits_large, .place = place};
     sdb_status status;
 
     assert(!value->pinned);
@@ -328,71 +330,6 @@ sdb_status sdb__key_judge(sdb_slice key)
 {
     if (key.size <= SDB_KEY_MAX) return SDB_OK;
     return FAIL(SDB_LIMIT, "a key can have at most %u bytes, got %zu", SDB_KEY_MAX, key.size);
-}
-
-/* Frees txn->value for the next read. The last value stays, because the key may lie in it. */
-static inline void rotate_values(sdb_txn *txn)
-{
-    const struct read_value last = txn->value;
-
-    txn->value = txn->before;
-    txn->before = last;
-    extent_unpin(txn->db->allocator, &txn->value.pinned);
-}
-
-static sdb_status get_in_txn(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
-                             sdb_slice *out_value, uint64_t *out_expiry, bool omits_large)
-{
-    struct kv_op op;
-    sdb_status status = SDB_END;
-
-    TRY(sdb__txn_may_read(txn, keyspace));
-    TRY(sdb__key_judge(key));
-    if (!sdb__writes_end_before(&txn->writes, keyspace->tree.id, bytes_of(key))) {
-        TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
-        status = sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op);
-    }
-    rotate_values(txn);
-    if (status != SDB_END) {
-        TRY(status);
-        if (op_is_gone(&op, txn_now_ms(txn))) return SDB_NOTFOUND;
-        if (op.code == OP_MERGE)
-            TRY(sdb__read_merged(txn, keyspace, bytes_of(key), &op.time));
-        else /* it may move or be spilled while it is lent out */
-            TRY(sdb__buffer_set(txn->db->allocator, &txn->value.copy, op.value));
-        *out_value = slice_of(view(&txn->value.copy));
-        if (out_expiry) *out_expiry = op.time;
-        return SDB_OK;
-    }
-    op.time = 0;
-    status = sdb__read_pinned(keyspace, bytes_of(key), &txn->snapshot, omits_large, &txn->value,
-                              &op.time);
-    if (status >= SDB_OK) reads_add_key(&txn->reads, keyspace->tree.id, bytes_of(key));
-    if (status != SDB_OK) return status;
-    if (op.time && (!txn->expiry.seen_ms || op.time < txn->expiry.seen_ms))
-        txn->expiry.seen_ms = op.time;
-    if (out_expiry) *out_expiry = op.time;
-    *out_value = slice_of(read_value_bytes(&txn->value));
-    return SDB_OK;
-}
-
-sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slice *out_value,
-                        uint64_t *out_expiry)
-{
-    return get_in_txn(txn, keyspace, key, out_value, out_expiry, false);
-}
-
-sdb_status sdb__get_unless_large(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
-                                 sdb_slice *out_value)
-{
-    return get_in_txn(txn, keyspace, key, out_value, NULL, true);
-}
-
-sdb_status sdb_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slice *out_value)
-{
-    if (!txn || !keyspace || !out_value)
-        return FAIL(SDB_INVALID, "sdb_get: an argument is NULL");
-    return get_in_txn(txn, keyspace, key, out_value, NULL, false);
 }
 
 sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, uint64_t offset,
@@ -679,7 +616,8 @@ static sdb_status get_together(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*k
     for (unsigned i = 0, k = 0; i < count; i++) {
         TRY(expected >> i & 1
                 ? get_expected(txn, keyspace, &places[k++], all[i], omits_large, &value)
-                : get_in_txn(txn, keyspace, slice_of(all[i]), &value, NULL, omits_large));
+                : (omits_large ? sdb__get_unless_large : sdb_get)(txn, keyspace, slice_of(all[i]),
+                                                                  &value));
         TRY(take(context, slice_of(all[i]), value));
     }
     return SDB_OK;

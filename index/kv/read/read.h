@@ -46,9 +46,29 @@ SDB_MUST_USE sdb_status sdb__read_committed(sdb_keyspace *keyspace, struct bytes
                                             struct buffer *value);
 
 /* The same, but a large value is read into the cache and pinned there. `value` has no pin yet. */
-SDB_MUST_USE sdb_status sdb__read_pinned(sdb_keyspace *keyspace, struct bytes key,
-                                         const struct snapshot *snapshot, bool omits_large,
-                                         struct read_value *value, uint64_t *out_expiry);
+SDB_MUST_USE sdb_status sdb__read_pinned_at(sdb_keyspace *keyspace,
+                                            const struct btree_expected *place, struct bytes key,
+                                            const struct snapshot *snapshot, bool omits_large,
+                                            struct read_value *value, uint64_t *out_expiry);
+
+/* The same without the key's place in a B+tree. */
+SDB_MUST_USE static inline sdb_status sdb__read_pinned(sdb_keyspace *keyspace, struct bytes key,
+                                                       const struct snapshot *snapshot,
+                                                       bool omits_large, struct read_value *value,
+                                                       uint64_t *out_expiry)
+{
+    return sdb__read_pinned_at(keyspace, NULL, key, snapshot, omits_large, value, out_expiry);
+}
+
+/* Frees txn->value for the next read. The last value stays, because the key may lie in it. */
+static inline void rotate_values(sdb_txn *txn)
+{
+    const struct read_value last = txn->value;
+
+    txn->value = txn->before;
+    txn->before = last;
+    extent_unpin(txn->db->allocator, &txn->value.pinned);
+}
 
 /* Computes in txn->value.copy the value of a key that the transaction has merged into. */
 SDB_MUST_USE sdb_status sdb__read_merged(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key,

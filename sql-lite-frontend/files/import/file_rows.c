@@ -280,7 +280,8 @@ sdb_status sdb__file_watch_status(struct file_watch *watch, sdb_status status)
 
 void sdb__file_watch_done(struct file_watch *watch)
 {
-    if (watch->has_failed) watch->run->sql->settings++; /* a new plan will fit a changed file */
+    /* a new plan will fit a changed file */
+    if (watch->has_failed) session_expire_plans(watch->run->sql);
     watch->has_failed = false;
 }
 

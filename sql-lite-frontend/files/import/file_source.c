@@ -73,7 +73,7 @@ sdb_status sdb__file_declare(struct instance *instance, const char *text)
     write_digest(text, digest);
     if (instance->arg_count % 2 || strcmp(instance->args[instance->arg_count - 1], digest) == 0)
         return sdb__method_declare(instance, text);
-    instance->sql->settings++; /* the statement is planned again */
+    session_expire_plans(instance->sql); /* the statement is planned again */
     return FAIL(SDB_INVALID, "the columns of %s have changed; try again", instance->args[0]);
 }
 

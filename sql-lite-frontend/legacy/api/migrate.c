@@ -258,7 +258,7 @@ static sdb_status migrate_table(const struct migration *m)
 /* After a rollback, makes the connection read its schema again. */
 static sdb_status forget_schema_on_error(struct sdb_sql *sql, sdb_status status)
 {
-    if (status != SDB_OK) sql->attached++;
+    if (status != SDB_OK) session_expire_schema(sql);
     return status;
 }
 
@@ -270,7 +270,7 @@ static sdb_status migrate_in_own_txn(void *context, bool *out_again)
     sdb_status status;
 
     *out_again = true;
-    sql->schema_stirred = 0;
+    session_doubt_schema(sql);
     TRY(sdb__txns_begin(sql, SDB_TXN_WRITE, sql->txns));
     status = migrate_table(m);
     if (status == SDB_OK) status = sdb__methods_sync(sql);
@@ -495,25 +495,23 @@ static sdb_status serve_request(struct sdb_stmt *stmt)
                ? status : SDB_OK;
 }
 
-sdb_status sdb__migrate_around(struct sdb_stmt *stmt, sdb_status (*write)(struct sdb_stmt *stmt))
+bool sdb__migrate_is_left_to_caller(const struct sdb_sql *sql)
 {
-    struct sdb_sql *sql = stmt->sql;
-    struct migration_state *state = &sql->migration;
-    sdb_status status;
+    return sql->depth ||
+           (sql->running > 1 && (sql->methods.depth || sdb__is_called_by_writer(sql)));
+}
 
-    if (sql->depth || (sql->running > 1 && (sql->methods.depth || sdb__is_called_by_writer(sql))))
-        return write(stmt);
-    if (sql->migration.dump.mode != DUMP_NONE) sdb__dump_note_statement(stmt);
-    state->may_restart = true;
-    state->effects = sql->effects;
-    do status = write(stmt);
-    while (status != SDB_OK && state->request.change && (status = serve_request(stmt)) == SDB_OK);
-    state->request.change = TABLE_UNCHANGED;
-    state->may_restart = state->is_dump_statement = false;
-    state->new_index_changes = state->old_time_databases = 0;
+sdb_status sdb__migrate_after(struct sdb_stmt *stmt, sdb_status (*write)(struct sdb_stmt *stmt),
+                              sdb_status status)
+{
+    struct migration_state *state = &stmt->sql->migration;
+
+    while (status != SDB_OK && state->request.change && (status = serve_request(stmt)) == SDB_OK)
+        status = write(stmt);
+    migrate_end_statement(state);
     /* The statement's outcome is settled. If this fails, the next write tries again. */
     if (state->deferred.change && status != SDB_NOMEM && status != SDB_CANCELLED)
-        ASIDE(sdb__migrate_table(sql, state->deferred));
+        ASIDE(sdb__migrate_table(stmt->sql, state->deferred));
     state->deferred.change = TABLE_UNCHANGED;
     return status;
 }

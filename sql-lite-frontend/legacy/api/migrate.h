@@ -18,25 +18,37 @@
 #ifndef SDB_SQL_LEGACY_API_MIGRATE_H
 #define SDB_SQL_LEGACY_API_MIGRATE_H
 
+#include "engine/base/inline.h"
 #include "sql-lite-frontend/legacy/api/migrate_all.h"
+#include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/api/session.h"
 
 /* Changes one table, in the open transaction or else in its own. */
 SDB_MUST_USE sdb_status sdb__migrate_table(struct sdb_sql *sql, struct table_request request);
 
-/* The slow paths of the two functions below. */
+/*
+ * Called before a statement runs, if migrate_concerns_start. Builds the indexes that a conversion
+ * left empty, which changes no format. Fails only if the statement could not run either.
+ */
 SDB_MUST_USE sdb_status sdb__migrate_before(const struct sdb_stmt *stmt);
+
+static inline bool migrate_concerns_start(const struct sdb_stmt *stmt)
+{
+    return stmt->sql->schema->stale_entries && !stmt->caller;
+}
+
+static inline bool migrate_concerns_plan(const struct sdb_stmt *stmt)
+{
+    return stmt->run.assumptions || stmt->sql->schema->stale_entries;
+}
+
+/* The slow paths of the two functions below. */
 SDB_MUST_USE sdb_status sdb__migrate_for_plan(struct sdb_stmt *stmt,
                                               sdb_status (*replan)(struct sdb_stmt *stmt));
-
-/*
- * Called before a statement runs. Builds the indexes that a conversion left empty, which changes
- * no format. Fails only if the statement could not run either.
- */
-static inline sdb_status migrate_before(const struct sdb_stmt *stmt)
-{
-    return stmt->sql->schema->stale_entries && !stmt->caller ? sdb__migrate_before(stmt) : SDB_OK;
-}
+bool sdb__migrate_is_left_to_caller(const struct sdb_sql *sql);
+SDB_MUST_USE sdb_status sdb__migrate_after(struct sdb_stmt *stmt,
+                                           sdb_status (*write)(struct sdb_stmt *stmt),
+                                           sdb_status status);
 
 /*
  * Called in a statement's transactions, before its plan reads a row. Verifies the stale results
@@ -45,12 +57,33 @@ static inline sdb_status migrate_before(const struct sdb_stmt *stmt)
 static inline sdb_status migrate_for_plan(struct sdb_stmt *stmt,
                                           sdb_status (*replan)(struct sdb_stmt *stmt))
 {
-    return stmt->run.assumptions || stmt->sql->schema->stale_entries
-               ? sdb__migrate_for_plan(stmt, replan) : SDB_OK;
+    return migrate_concerns_plan(stmt) ? sdb__migrate_for_plan(stmt, replan) : SDB_OK;
+}
+
+static inline void migrate_end_statement(struct migration_state *state)
+{
+    state->request.change = TABLE_UNCHANGED;
+    state->may_restart = state->is_dump_statement = false;
+    state->new_index_changes = state->old_time_databases = 0;
 }
 
 /* Runs a statement that writes, again after each request. `write` must undo a failed statement. */
-SDB_MUST_USE sdb_status sdb__migrate_around(struct sdb_stmt *stmt,
-                                            sdb_status (*write)(struct sdb_stmt *stmt));
+static INLINE sdb_status migrate_around(struct sdb_stmt *stmt,
+                                        sdb_status (*write)(struct sdb_stmt *stmt))
+{
+    struct sdb_sql *sql = stmt->sql;
+    struct migration_state *state = &sql->migration;
+
+    if ((sql->depth || sql->running > 1) && sdb__migrate_is_left_to_caller(sql)) return write(stmt);
+    if (SELDOM(state->dump.mode != DUMP_NONE)) sdb__dump_note_statement(stmt);
+    state->may_restart = true;
+    state->effects = sql->effects;
+    const sdb_status status = write(stmt);
+
+    if (SELDOM(status != SDB_OK || state->deferred.change))
+        return sdb__migrate_after(stmt, write, status);
+    migrate_end_statement(state);
+    return SDB_OK;
+}
 
 #endif

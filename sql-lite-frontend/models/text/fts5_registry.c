@@ -48,7 +48,7 @@ static int create_fts5_function(struct fts5_api *api, const char *name, void *co
     struct fts5_registry *registry = (struct fts5_registry *)api;
 
     if (!name || !function) return FTS5_ERROR;
-    registry->sql->settings++; /* prepared statements may call the function that it hides */
+    session_expire_plans(registry->sql); /* they may call the function that it hides */
     return add_fts5_entry(registry, &registry->functions, name, (struct fts5_entry){
         .context = context, .destroy = destroy, .function = function});
 }

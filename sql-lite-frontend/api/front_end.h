@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * front_end.h: what the drop-in library and the packages need beyond the public headers in order to
+ * run small statements quickly. It includes none of the SQL layer's own headers.
+ */
+#ifndef SDB_SQL_API_FRONT_END_H
+#define SDB_SQL_API_FRONT_END_H
+
+#include <sdb/sql.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct value;
+
+/*
+ * The connection's counter of changes (stmt_checks.h), which lives as long as the connection and is
+ * never 0. A front end keeps its own checks while the counter stays, and raises it when its own
+ * state changes. It does not cover fork().
+ */
+uint64_t *sdb__sql_version(sdb_sql *sql);
+/* Whether a transaction is open that outlasts a statement. Its start and end raise the counter. */
+bool sdb__sql_is_in_begin(const sdb_sql *sql);
+/* Runs BEGIN, usually without preparing it. The authorizer need not be called. */
+SDB_MUST_USE sdb_status sdb__sql_begin(sdb_sql *sql);
+
+/* Copies up to `most` values of the current row, from column `first` on. Returns their number. */
+unsigned sdb__stmt_values(const sdb_stmt *stmt, unsigned first, struct value *out, unsigned most);
+/* Whether the statement is on the only row of a lookup, so that its next step reads nothing. */
+bool sdb__stmt_is_on_only_row(const sdb_stmt *stmt);
+
+#endif
