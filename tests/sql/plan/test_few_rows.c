@@ -35,8 +35,7 @@ static const char *const queries[] = {
     "SELECT a, quote(sum(b)) FROM t GROUP BY a HAVING count(*) > 1",
     "SELECT a, min(b), id FROM t GROUP BY a COLLATE NOCASE",
     "SELECT id % 2, max(a) FILTER (WHERE b), group_concat(id ORDER BY b) FROM t GROUP BY 1",
-    "SELECT id / 99, quote(total(a)), group_concat(DISTINCT typeof(b)), median(id) FROM t "
-    "GROUP BY 1",
+    "SELECT id / 99, quote(total(a)), group_concat(DISTINCT b), median(id) FROM t GROUP BY 1",
     "SELECT json_array(json_group_array(id)), count(DISTINCT b) FROM t GROUP BY a",
     "SELECT json_array(json_group_array(id)) FROM t GROUP BY a ORDER BY count(*)",
     "SELECT a, total(b) FROM (SELECT a, b FROM t UNION ALL SELECT a, b FROM u) GROUP BY a",
