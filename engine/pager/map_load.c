@@ -101,6 +101,34 @@ static sdb_status take_entry(struct loader *l, uint64_t id, struct map_entry ent
     return SDB_OK;
 }
 
+/* Most pages follow the one before in the file, and then only their end needs a check. */
+static sdb_status take_entries(struct loader *l, const uint8_t *bytes, uint64_t first_id,
+                               struct map_entry *out)
+{
+    const struct superblock *s = l->superblock;
+    const uint64_t page_blocks = s->page_size / SPACE_BLOCK, page_limit = s->page_limit;
+    const uint64_t end = s->end_block < l->file_blocks ? s->end_block : l->file_blocks;
+    const uint32_t count = l->map->per_chunk;
+    uint64_t adjacent = 0; /* the place after that of the previous entry, if that is a whole page */
+
+    for (uint32_t i = 0; i < count; i++) {
+        const uint8_t *at = bytes + i * MAP_ENTRY_SIZE;
+        const struct map_entry entry = {get_u64(at), get_u64(at + 8)};
+
+        if (adjacent && entry.place == adjacent && place_first(adjacent) + page_blocks <= end &&
+            first_id + i < page_limit) {
+            out[i] = entry;
+            l->map->pages++;
+            adjacent += page_blocks;
+            continue;
+        }
+        TRY(take_entry(l, first_id + i, entry, &out[i]));
+        adjacent = out[i].place && place_kind(entry.place) == PLACE_PAGE ? entry.place + page_blocks
+                                                                         : 0;
+    }
+    return SDB_OK;
+}
+
 /* Claims the blocks of `count` entries that lie one after another, up to block `end`. */
 static sdb_status claim_entries(struct loader *l, struct map_entry *entries, uint64_t first_id,
                                 uint32_t count, uint64_t end)
@@ -146,12 +174,7 @@ static sdb_status load_chunk(struct loader *l, size_t index, uint8_t *bytes)
 
     TRY(read_verified(l, chunk->stored, bytes, size, "chunk", index, &good));
     if (good) memcpy(chunk->entries + l->map->per_chunk, bytes + entries, size - entries);
-    for (uint32_t i = 0; good && i < l->map->per_chunk; i++) {
-        const uint8_t *at = bytes + i * MAP_ENTRY_SIZE;
-        struct map_entry entry = {get_u64(at), get_u64(at + 8)};
-
-        TRY(take_entry(l, index * (uint64_t)l->map->per_chunk + i, entry, &chunk->entries[i]));
-    }
+    if (good) TRY(take_entries(l, bytes, index * (uint64_t)l->map->per_chunk, chunk->entries));
     return claim_chunk(l, chunk->entries, index * (uint64_t)l->map->per_chunk);
 }
 
