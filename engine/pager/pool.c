@@ -23,6 +23,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/io/write_lease.h"
 #include "engine/pager/file_check.h"
 
 enum { QUEUE_DEPTH = 64, EVICT_PATIENCE_MS = 10000, FULL_PATIENCE_MS = 200, FOLDS_A_ROUND = 16 };
@@ -74,6 +75,17 @@ void sdb__pool_room_put(struct pager *p, struct pack_room *room)
     (void)pthread_mutex_unlock(&p->queue_lock);
 }
 
+/* A reader that another owner has displaced may be asked to spill, and its stored map is stale. */
+static sdb_status check_lease(const struct pager *p)
+{
+    const char *path = sdb__io_path(p->options.file);
+    const struct write_lease *lease = sdb__write_lease_of(p->options.io, path);
+
+    TRY(sdb__write_lease_begin(lease, path));
+    sdb__write_lease_leave(lease);
+    return SDB_OK;
+}
+
 sdb_status sdb__pool_take(struct pager *p, uint64_t bytes, enum place_kind kind,
                           uint64_t *out_place)
 {
@@ -82,8 +94,9 @@ sdb_status sdb__pool_take(struct pager *p, uint64_t bytes, enum place_kind kind,
 
     TRY(sdb__pager_check_file_if_due(p));
     (void)pthread_mutex_lock(&p->map_lock);
-    assert(!p->partial.directory);
-    status = sdb__space_take(&p->map.space, blocks, &first);
+    status = p->partial.directory ? check_lease(p) : SDB_OK;
+    assert(!p->partial.directory || status != SDB_OK);
+    if (status == SDB_OK) status = sdb__space_take(&p->map.space, blocks, &first);
     (void)pthread_mutex_unlock(&p->map_lock);
     if (status == SDB_OK) *out_place = place_pack(first, blocks, kind);
     return status;

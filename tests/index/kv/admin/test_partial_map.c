@@ -7,6 +7,7 @@
 
 #include "engine/base/status.h"
 #include "engine/pager/pool.h"
+#include "index/kv/core/takeover.h"
 #include "tests/index/kv/kv_fixture.h"
 
 enum { PAGE = 4096, SIZE = 1500, COUNT = 10000 }; /* each value is an extent: 40 chunks */
@@ -121,6 +122,37 @@ START_TEST(a_lazy_reader_that_writes_overwrites_nothing)
 }
 END_TEST
 
+/* The transaction begins on the reader's pager, which another owner then keeps from writing. */
+START_TEST(a_lazy_reader_that_becomes_a_guest_can_spill)
+{
+    sdb_options options = kv_options(PAGE);
+    uint8_t value[SIZE];
+    sdb_txn *txn;
+    sdb_db *db;
+
+    options.flags = SDB_OPEN_SHARED | SDB_OPEN_LAZY;
+    options.txn_memory_bytes = (uint64_t)256 * 1024;
+    OK(sdb_open(kv_in(&folder, "db"), &options, &db));
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+
+    OK(sdb__txn_begin_lazily(db, SDB_TXN_WRITE, &txn));
+    sdb_db *owner = open_with(SDB_OPEN_SHARED);
+
+    for (unsigned i = COUNT; i < COUNT + 1000; i++) {
+        kv_fill(value, SIZE, i);
+        MUST(sdb_put(txn, keyspace, key_of(i), (sdb_slice){value, SIZE}));
+    }
+    IS(sdb_txn_commit(txn), SDB_CONFLICT);
+    ck_assert(sdb_share_is_guest(db));
+    OK(put_values(db, COUNT, COUNT + 1000));
+    OK(sdb_close(db));
+    keyspace = kv_keyspace(owner, "k");
+    for (unsigned i = 0; i < COUNT + 1000; i++) MUST(read_value(keyspace, i));
+    kv_check_sound(owner);
+    OK(sdb_close(owner));
+}
+END_TEST
+
 static void damage_middle_chunk(void)
 {
     const int fd = open(kv_in(&folder, "db"), O_WRONLY);
@@ -161,6 +193,7 @@ int main(void)
     tcase_add_loop_test(cases, a_lookup_reads_few_chunks, 0, 2);
     tcase_add_loop_test(cases, statistics_are_those_of_the_whole_map, 0, 2);
     tcase_add_test(cases, a_lazy_reader_that_writes_overwrites_nothing);
+    tcase_add_test(cases, a_lazy_reader_that_becomes_a_guest_can_spill);
     tcase_add_loop_test(cases, a_damaged_chunk_fails_what_needs_it, 0, 2);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
