@@ -19,7 +19,7 @@ echo "SDB_PRIVATE_$1 {"
     $2 == "T" && $3 ~ /^sdb__warnings_(collect|clear)$/ { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__compatibility_(hides_warning|share)$/ { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__(contention_request|priority_await_before_lock)$/ { wanted[$3] = 1 }
-    $2 == "T" && $3 ~ /^sdb__(sql_(version|is_in_begin|begin)|stmt_(values|is_on_only_row))$/ {
+    $2 == "T" && $3 ~ /^sdb__(sql_(version|is_in_begin|run_begin)|stmt_(values|is_on_only_row))$/ {
         wanted[$3] = 1
     }
     $2 == "T" && $3 ~ /^sdb__(share_lock_at_once|txn_has_priority)$/ { wanted[$3] = 1 }

@@ -21,7 +21,7 @@ uint64_t *sdb__sql_version(sdb_sql *sql);
 /* Whether a transaction is open that outlasts a statement. Its start and end raise the counter. */
 bool sdb__sql_is_in_begin(const sdb_sql *sql);
 /* Runs BEGIN, usually without preparing it. The authorizer need not be called. */
-SDB_MUST_USE sdb_status sdb__sql_begin(sdb_sql *sql);
+SDB_MUST_USE sdb_status sdb__sql_run_begin(sdb_sql *sql);
 
 /* Copies up to `most` values of the current row, from column `first` on. Returns their number. */
 unsigned sdb__stmt_values(const sdb_stmt *stmt, unsigned first, struct value *out, unsigned most);

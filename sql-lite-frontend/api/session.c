@@ -431,7 +431,7 @@ static sdb_status check_interrupt(void *sql)
                ? FAIL(SDB_CANCELLED, "interrupted") : SDB_OK;
 }
 
-sdb_status sdb__sql_begin(sdb_sql *sql)
+sdb_status sdb__sql_run_begin(sdb_sql *sql)
 {
     TRY(session_check_process(sql));
     /* The statement reports the first, and has work to do before the transaction for the others. */

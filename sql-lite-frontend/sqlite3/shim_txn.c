@@ -507,7 +507,7 @@ static int begin_pending(sqlite3 *db)
 
     if (!shim_has_pending(db)) return SQLITE_OK;
     db->internal = true;
-    status = db->has_pending_begin ? sdb__sql_begin(db->sql) : SDB_OK;
+    status = db->has_pending_begin ? sdb__sql_run_begin(db->sql) : SDB_OK;
     if (status == SDB_OK && db->pending_savepoints)
         status = sdb_sql_exec(db->sql, db->pending_savepoints, NULL, NULL);
     code = shim_note(db, status);
