@@ -262,6 +262,8 @@ static sdb_status upsert_row(struct changer *c, const struct upsert *upsert,
     for (unsigned i = 0; i < count; i++) {
         TRY(sdb__code_value(u->codes[i], &w->eval, &value));
         values[i] = *value;
+        /* It may point into the conflicting row, which is read again after a trigger's write. */
+        if (value_is_bytes(value)) TRY(sdb__value_keep(&w->eval.texts, &values[i]));
     }
     TRY(sdb__writer_keep_other(w, &old));
     c->triggers = u->triggers;

@@ -242,6 +242,23 @@ START_TEST(the_row_of_a_lookup_outlasts_other_reads_and_writes)
 }
 END_TEST
 
+START_TEST(an_upsert_keeps_its_values_while_a_trigger_changes_the_row)
+{
+    char text[500];
+
+    (void)snprintf(text, sizeof text,
+                   "CREATE TABLE d(k PRIMARY KEY, a, b);"
+                   "INSERT INTO d VALUES (1, 'old', printf('%%.*c', %d, 'b'));"
+                   "CREATE TEMP TABLE was AS SELECT b FROM d;"
+                   "CREATE TRIGGER x BEFORE UPDATE ON d BEGIN"
+                   "  UPDATE d SET a = replace(b, 'b', 'z'), b = replace(b, 'b', 'y'); END",
+                   text_sizes[_i]);
+    DO(text);
+    DO("INSERT INTO d(k) VALUES (1) ON CONFLICT DO UPDATE SET a = b");
+    GIVES("SELECT a = was.b AND d.b = replace(was.b, 'b', 'y') FROM d, was", "1");
+}
+END_TEST
+
 START_TEST(a_lookup_finds_what_a_scan_finds)
 {
     static const char *const keys[] = {"7", "7.0", "7.5", "'7'", "'7x'", "NULL", "x'37'", "-0.0",
@@ -279,6 +296,8 @@ int main(void)
     tcase_add_test(cases, an_update_to_an_equal_value_of_another_type_reaches_the_index);
     tcase_add_loop_test(cases, the_row_of_a_lookup_outlasts_other_reads_and_writes, 0,
                         2 * sizeof text_sizes / sizeof *text_sizes);
+    tcase_add_loop_test(cases, an_upsert_keeps_its_values_while_a_trigger_changes_the_row, 1,
+                        sizeof text_sizes / sizeof *text_sizes);
     tcase_add_test(cases, a_lookup_finds_what_a_scan_finds);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
