@@ -19,6 +19,7 @@ sdb_status sdb__stmt_plan_anew(struct sdb_stmt *s)
     sdb_status status;
 
     sdb__stmt_unplan(s);
+    session_changed(s->sql); /* a front end's checks, such as its locks, depend on the plan */
     status = stmt_parse(s, s->text, s->size, UINT32_MAX, &ignored);
     if (status == SDB_OK && !s->language && (unsigned)s->parse.params != s->run.param_count)
         status = FAIL(SDB_INVALID, "the dialect has changed, and with it the statement's "

@@ -263,6 +263,26 @@ START_TEST(a_cached_commit_is_authorized_again)
 }
 END_TEST
 
+/* The denied statement loses its plan, and with it the steps that the last check found. */
+START_TEST(a_statement_is_checked_again_after_its_plan_changes)
+{
+    sqlite3_stmt *pragma = prepare(db, "PRAGMA application_id = 5");
+
+    OK(sqlite3_set_authorizer(db, deny, NULL));
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(sqlite3_step(pragma), SQLITE_AUTH);
+        (void)sqlite3_reset(pragma);
+    }
+    OK(sqlite3_set_authorizer(db, NULL, NULL));
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(sqlite3_step(pragma), SQLITE_DONE);
+        OK(sqlite3_reset(pragma));
+    }
+    OK(sqlite3_finalize(pragma));
+    RETURNS(db, "PRAGMA application_id", "5");
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {a_new_trigger_fires_and_a_dropped_one_does_not,
@@ -282,6 +302,7 @@ int main(void)
     for (size_t i = 0; i < sizeof tests / sizeof(const TTest *); i++)
         tcase_add_loop_test(cases, tests[i], 0, 2);
     tcase_add_test(cases, a_cached_commit_is_authorized_again);
+    tcase_add_test(cases, a_statement_is_checked_again_after_its_plan_changes);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
