@@ -202,7 +202,7 @@ static uint64_t bytes_of(const struct sdb_stmt *s)
         const struct writer *w = c->writer;
 
         bytes += w->record.capacity + w->key.capacity + w->other_key.capacity + w->entry.capacity +
-                 w->eval.texts.used_bytes + w->other_texts.used_bytes;
+                 w->other_record.capacity + w->eval.texts.used_bytes + w->other_texts.used_bytes;
         if (w->references) bytes += sdb__references_sum(w->references, bytes_of);
     }
     return bytes;
