@@ -566,18 +566,18 @@ static sdb_status list_setting(struct run *run, struct rowset *rows,
      .table = {"pragma_" #id, 0, ((how) & OF_DATABASE) != 0,                                       \
                (const char *const[]){PRAGMA_##id == PRAGMA_busy_timeout ? "timeout" : #id, NULL},  \
                2, list_setting, PRAGMA_##id, NULL}},
-static const struct pragma pragmas[] = {PRAGMAS(AS_ENTRY)};
+static const struct pragma entries[] = {PRAGMAS(AS_ENTRY)};
 
 static const struct pragma *find_pragma(const char *name)
 {
     int low = 0, high = PRAGMA_COUNT;
 
     for (int i = 1; invariants_are_on() && i < PRAGMA_COUNT; i++)
-        assert(sdb__name_compare(pragmas[i - 1].name, pragmas[i].name) < 0);
+        assert(sdb__name_compare(entries[i - 1].name, entries[i].name) < 0);
     while (low < high) {
-        const int middle = (low + high) / 2, order = sdb__name_compare(name, pragmas[middle].name);
+        const int middle = (low + high) / 2, order = sdb__name_compare(name, entries[middle].name);
 
-        if (!order) return &pragmas[middle];
+        if (!order) return &entries[middle];
         if (order < 0) high = middle;
         else low = middle + 1;
     }
@@ -586,7 +586,7 @@ static const struct pragma *find_pragma(const char *name)
 
 const char *sdb__pragma_name(int64_t number)
 {
-    return number < PRAGMA_COUNT ? pragmas[number].name : NULL;
+    return number < PRAGMA_COUNT ? entries[number].name : NULL;
 }
 
 sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
@@ -659,7 +659,7 @@ sdb_status sdb__setting_tell(const struct run *run, int64_t place, sdb_slice nam
                              struct value *out)
 {
     *out = value_null();
-    for (const struct pragma *i = pragmas; i < pragmas + PRAGMA_COUNT; i++) {
+    for (const struct pragma *i = entries; i < entries + PRAGMA_COUNT; i++) {
         if (!(i->flags & WHEN_RUN) || strlen(i->name) != name.size ||
             memcmp(i->name, name.data, name.size) != 0)
             continue;
@@ -676,21 +676,21 @@ sdb_status sdb__setting_tell(const struct run *run, int64_t place, sdb_slice nam
 static sdb_status list_setting(struct run *run, struct rowset *rows,
                                const struct value *const *args, unsigned count, int which)
 {
-    const char *name = pragmas[which].name;
+    const char *name = entries[which].name;
     struct value row[] = {value_null(), value_int(1)};
     int place;
 
     TRY(sdb__catalog_place(run, count ? args[0] : NULL, &place));
     if (place == DATABASE_ANY) place = DATABASE_MAIN;
-    row[0] = tell(run->sql, &pragmas[which], place, NULL);
-    if (pragmas[which].flags & KEPT)
+    row[0] = tell(run->sql, &entries[which], place, NULL);
+    if (entries[which].flags & KEPT)
         TRY(sdb__setting_read(run, place, (sdb_slice){name, strlen(name)}, row));
     return row[0].type == VALUE_NULL ? SDB_OK : sdb__rowset_copy(rows, run, row);
 }
 
 const struct row_function *sdb__setting_function(const char *name)
 {
-    for (const struct pragma *i = pragmas; i < pragmas + PRAGMA_COUNT; i++)
+    for (const struct pragma *i = entries; i < entries + PRAGMA_COUNT; i++)
         if ((i->tell || i->flags & KEPT) && sdb__name_compare(i->table.name, name) == 0)
             return &i->table;
     return NULL;
