@@ -226,9 +226,13 @@ static sdb_status fill_copy(struct clean_copy *c, sdb_db *source)
 
 /* ---- what is deleted but still in entries ------------------------------------------------- */
 
-static sdb_status require_no_delay(enum erasure_delay delay)
+/* Upkeep reports an unreadable page as damage. For a backup, that would blame the source. */
+static sdb_status require_no_delay(const sdb_db *copy, enum erasure_delay delay)
 {
     if (delay == DELAY_NONE) return SDB_OK;
+    if (delay == DELAY_DAMAGE && atomic_load(&copy->leaked))
+        return FAIL(SDB_IO, "%s: a page of the copy cannot be read back: check its disk",
+                    copy->path);
     return FAIL(delay == DELAY_DAMAGE ? SDB_CORRUPT : delay == DELAY_MEMORY ? SDB_NOMEM : SDB_BUSY,
                 "the copy would have deleted data, because %s", sdb__erasure_cause(delay));
 }
@@ -273,7 +277,10 @@ static sdb_status vacuum_if_sparse(sdb_db *db)
 
     TRY(sdb__db_checkpoint(db, false));
     sdb__pager_layout(db->pager, &end, &used);
-    return end - used > end / FREE_SHARE ? sdb_vacuum(db, 0, NULL, NULL) : SDB_OK;
+    if (end - used <= end / FREE_SHARE) return SDB_OK;
+    const sdb_status status = sdb_vacuum(db, 0, NULL, NULL);
+
+    return status == SDB_CORRUPT ? sdb__status_add(SDB_IO, "the copy cannot be read back") : status;
 }
 
 static sdb_status erase_copy(struct clean_copy *c)
@@ -289,7 +296,7 @@ static sdb_status erase_copy(struct clean_copy *c)
     if (has_changed) TRY(leave_replication(c));
     if (has_changed || has_dictionaries(c)) {
         TRY(sdb__erasure_checkpoint(db, &delay));
-        TRY(require_no_delay(delay));
+        TRY(require_no_delay(db, delay));
         TRY(train_dictionaries(c));
         if (!has_dictionaries(c)) sdb__erasure_assume_scrubbed(db); /* so the close says so */
     }

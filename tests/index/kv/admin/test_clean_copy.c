@@ -10,7 +10,9 @@
 #include <unistd.h>
 
 #include "engine/pager/superblock.h"
+#include "index/kv/core/cache_size.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/extras/clean_copy.h"
 #include "tests/index/kv/admin/erasure_fixture.h"
 
 static struct kv_folder target;
@@ -284,6 +286,51 @@ START_TEST(a_failure_leaves_no_file_and_replaces_none)
 }
 END_TEST
 
+struct bad_sector {
+    struct io *io;
+    uint64_t offset;
+    bool drops;
+};
+
+/* Leaves the copy with a tree to free and space to give back, on a disk with a bad sector. */
+static sdb_status purge_on_bad_disk(void *context, struct unlogged_copy *copy)
+{
+    const struct bad_sector *bad = context;
+    sdb_keyspace *keyspace = kv_keyspace(copy->to, "a");
+
+    if (!bad->drops) OK(sdb_del_range(NULL, keyspace, NULL));
+    OK(sdb_checkpoint(copy->to));
+    sdb__cache_release(copy->to);
+    sdb__sim_set_faults(bad->io, &(struct sim_faults){.unreadable = bad->offset});
+    return bad->drops ? sdb_keyspace_drop(keyspace) : SDB_OK;
+}
+
+START_TEST(an_unreadable_copy_is_an_io_error_and_no_damage)
+{
+    struct bad_sector bad = {.io = kv_disk(1), .drops = _i};
+    const struct clean_copy_options how = {.purge = purge_on_bad_disk, .purge_context = &bad};
+    const sdb_options small = kv_options(4096);
+    sdb_db *db = kv_open(bad.io, &small);
+    unsigned failures = 0;
+    char path[32];
+
+    put_documents(kv_keyspace(db, "a"), 1);
+    put_documents(kv_keyspace(db, "b"), 2);
+    for (bad.offset = 8 * KIB + 100; bad.offset < MIB; bad.offset += 28 * KIB) {
+        (void)snprintf(path, sizeof path, "/copy%u", (unsigned)bad.offset);
+        const sdb_status status = sdb__clean_copy_to_file(db, path, &how);
+
+        if (status != SDB_OK) IS(status, SDB_IO);
+        failures += status != SDB_OK;
+        sdb__sim_set_faults(bad.io, &(struct sim_faults){0});
+    }
+    ck_assert_uint_gt(failures, 0);
+    kv_check_sound(db);
+    OK(sdb_close(db));
+    sdb__io_free(bad.io);
+}
+END_TEST
+
 /* A crash during the copy leaves no superblock, so nothing has to be synced before its end. */
 static int expect_no_superblock(void *calls, uint64_t done, uint64_t total)
 {
@@ -327,6 +374,7 @@ int main(void)
     tcase_add_test(cases, a_dictionary_is_trained_on_what_is_left);
     tcase_add_loop_test(cases, the_snapshot_is_copied_past_the_cache, 0, FILLINGS);
     tcase_add_test(cases, a_failure_leaves_no_file_and_replaces_none);
+    tcase_add_loop_test(cases, an_unreadable_copy_is_an_io_error_and_no_damage, 0, 2);
     tcase_add_test(cases, a_copy_is_no_database_before_it_is_complete);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
