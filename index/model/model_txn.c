@@ -116,6 +116,7 @@ void sdb__model_limit_txn_memory(sdb_txn *txn, uint64_t bytes)
 
 sdb_status sdb__model_lock_key(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key)
 {
+    sdb__txn_keep_deletions(txn); /* the transaction may also put this key */
     return sdb__del_known(txn, keyspace, key);
 }
 

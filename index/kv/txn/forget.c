@@ -9,7 +9,7 @@
  * transaction adds the key to its read set, and so still conflicts.
  *
  * These deletions are kept:
- *   - The first KEPT_DELETIONS, so that a few keys that are put and deleted can serve as locks.
+ *   - KEPT_DELETIONS of them, so that a small transaction can put and delete keys as locks.
  *   - That of the first key written, so that a transaction with writes never becomes empty.
  *   - Those in the keyspace of a data model or of a sync, which rely on their conflicts.
  *   - Those that an owner replays for a guest. The guest has decided, and sent its read set.

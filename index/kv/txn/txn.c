@@ -138,6 +138,12 @@ static inline bool can_conflict(unsigned flags)
     return (flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)) == SDB_TXN_WRITE;
 }
 
+static inline bool forgets_keys(const sdb_db *db, unsigned flags)
+{
+    return can_conflict(flags) && !legacy_has(db->legacy, LEGACY_KEPT_DELETIONS) &&
+           !legacy_has(db->legacy, LEGACY_CHANGE_STREAMS);
+}
+
 /* In a guest, it reads what `like` reads, unless that is NULL. */
 static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_txn **out_txn)
 {
@@ -175,8 +181,7 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     txn->must_abort = false;
     txn->writes.indexed = !(flags & SDB_TXN_BATCH);
     txn->writes.keeps_unread = flags && legacy_has(db->legacy, LEGACY_CHANGE_STREAMS);
-    txn->writes.forgetting =
-        (struct forgetting){.txn = can_conflict(flags) && !txn->writes.keeps_unread ? txn : NULL};
+    txn->writes.forgetting = (struct forgetting){.txn = forgets_keys(db, flags) ? txn : NULL};
     begin_reads(txn);
     if (db->host && flags && txn->has_snapshot) sdb__host_publish_writer(txn);
     status = db->guest ? sdb__guest_begin(txn, like) : SDB_OK;

@@ -8,13 +8,14 @@
 #include "engine/base/clock.h"
 #include "index/kv/core/above.h"
 #include "index/kv/txn/txn.h"
+#include "index/model/model.h"
 #include "tests/index/kv/kv_fixture.h"
 
 enum { KEYS = 200, MARKS_MAX = 4, KEPT = 1024, CHURN = 60000 };
 enum { TREE, UNREAD, LSM, KEYSPACES };
 
 /* The value of each key; 0: it has none. */
-struct model {
+struct contents {
     uint64_t values[KEYSPACES][KEYS];
 };
 
@@ -117,7 +118,7 @@ static uint64_t commit_and_count_log(sdb_txn *txn)
 
 /* ---- against a model ---------------------------------------------------------------------- */
 
-static void expect_from(sdb_txn *txn, const struct model *model, int keyspace, unsigned first,
+static void expect_from(sdb_txn *txn, const struct contents *model, int keyspace, unsigned first,
                         unsigned count)
 {
     sdb_slice key, value;
@@ -138,7 +139,7 @@ static void expect_from(sdb_txn *txn, const struct model *model, int keyspace, u
     sdb_cursor_close(cursor);
 }
 
-static void change_randomly(sdb_txn *txn, struct model *model, uint64_t *state, bool is_plain)
+static void change_randomly(sdb_txn *txn, struct contents *model, uint64_t *state, bool is_plain)
 {
     const unsigned what = (unsigned)(random_next(state) % 1000);
     const unsigned number = (unsigned)(random_next(state) % (KEYS - 3));
@@ -170,13 +171,13 @@ static void change_randomly(sdb_txn *txn, struct model *model, uint64_t *state, 
 
 START_TEST(random_changes_and_savepoints_match_a_model)
 {
-    static struct model model, saved[MARKS_MAX];
+    static struct contents model, saved[MARKS_MAX];
     const bool spills = _i & 1, is_plain = _i & 2;
     uint64_t marks[MARKS_MAX], state = suite_seed("forgotten", (uint64_t)_i + 1);
     unsigned mark_count = 0;
 
     open_with(0, NULL);
-    model = (struct model){0};
+    model = (struct contents){0};
     sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
 
     for (unsigned i = 0; i < KEYSPACES * KEYS; i += 7)
@@ -439,6 +440,36 @@ START_TEST(a_kept_deletion_still_conflicts)
 }
 END_TEST
 
+/* Either transaction commits first. */
+START_TEST(earlier_releases_conflict_on_every_key)
+{
+    static const char *const values[] = {"kept_deletions", "0.5.0", "0.4.0", "0.3"};
+
+    open_with(0, values[_i / 2]);
+    sdb_txn *txns[] = {kv_begin(db, SDB_TXN_WRITE), kv_begin(db, SDB_TXN_WRITE)};
+
+    churn(txns[0], TREE, 0, CHURN);
+    put(txns[1], TREE, 2 * KEPT, 7);
+    OK(sdb_txn_commit(txns[_i % 2]));
+    IS(sdb_txn_commit(txns[1 - _i % 2]), SDB_CONFLICT);
+    check_and_close();
+}
+END_TEST
+
+START_TEST(a_lock_on_a_created_key_still_conflicts)
+{
+    open_with(0, NULL);
+    sdb_txn *txn = begin_forgetful(SDB_TXN_WRITE);
+
+    churn(txn, TREE, 0, 100);
+    OK(sdb__model_lock_key(txn, keyspaces[TREE], key_of(50)));
+    OK(sdb__writes_compact(&txn->writes));
+    put(NULL, TREE, 50, 7);
+    IS(sdb_txn_commit(txn), SDB_CONFLICT);
+    check_and_close();
+}
+END_TEST
+
 /* ---- queues ------------------------------------------------------------------------------- */
 
 struct queue_cost {
@@ -526,6 +557,8 @@ int main(void)
     suite_add_tcase(suite, kept);
     tcase_add_loop_test(others, a_forgotten_key_stays_as_another_transaction_has_put_it, 0, 8);
     tcase_add_loop_test(others, a_kept_deletion_still_conflicts, 0, 4);
+    tcase_add_loop_test(others, earlier_releases_conflict_on_every_key, 0, 8);
+    tcase_add_test(others, a_lock_on_a_created_key_still_conflicts);
     suite_add_tcase(suite, others);
     tcase_add_loop_test(queues, a_spilled_queue_costs_little_at_any_length, 0, 2);
     suite_add_tcase(suite, queues);
