@@ -86,11 +86,14 @@ struct write_census {
 
 /*
  * Counts the superseded operations as dead. With a bitmap of `mask` + 1 bits, it also counts those
- * whose key's bit is set already, and such a deletion twice if it may be forgotten.
+ * whose key's bit is set already. Such a deletion stands for a put like the last one of its
+ * keyspace, and counts itself too if it may be forgotten.
  */
 static struct write_census take_census(const struct write_set *w, uint8_t *bitmap, size_t mask)
 {
+    enum { KEYSPACE_SLOTS = 64 };
     struct write_census census = {0};
+    size_t last_puts[KEYSPACE_SLOTS] = {0};
 
     for (const struct write_chunk *chunk = w->first; chunk; chunk = chunk->next) {
         census.bytes += chunk->used;
@@ -104,6 +107,11 @@ static struct write_census take_census(const struct write_set *w, uint8_t *bitma
 
                 is_dead = bitmap[bit / 8] >> bit % 8 & 1;
                 bitmap[bit / 8] |= (uint8_t)(1U << bit % 8);
+                size_t *last_put = &last_puts[op.keyspace % KEYSPACE_SLOTS];
+
+                if (op.code == OP_PUT) *last_put = size;
+                if (is_dead && op.code == OP_DEL && *last_put > size)
+                    census.dead_weight += *last_put - size;
                 if (is_dead && op.code == OP_DEL && w->forgetting.txn)
                     census.dead_weight += size + OP_OVERHEAD_BYTES;
             }
@@ -127,7 +135,8 @@ static sdb_status index_if_keys_repeat(struct write_set *w)
     size_t size = 1;
     uint8_t *bitmap;
 
-    if (w->keeps_unread || w->unordered_bytes <= w->chunk_bytes / 4) return SDB_OK;
+    /* A few bytes of deletions may have replaced many of large values. */
+    if (w->keeps_unread || w->unordered_bytes <= (w->large ? 0 : w->chunk_bytes / 4)) return SDB_OK;
     while (size < w->count - w->spilled) size *= 2;
     bitmap = sdb__mem_zalloc(w->allocator, size, 1);
     if (!bitmap) return SDB_NOMEM;

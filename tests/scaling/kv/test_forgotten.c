@@ -235,10 +235,33 @@ START_TEST(created_and_deleted_keys_take_bounded_memory)
         if (sdb__writes_memory(&txn->writes) > memory_max)
             memory_max = sdb__writes_memory(&txn->writes);
     }
-    ck_assert_uint_lt(memory_max, 3 * MIB);
-    ck_assert_uint_lt(commit_and_count_log(txn), CHURN * 12 / 4);
+    ck_assert_uint_lt(memory_max, (uint64_t)3 * MIB);
+    ck_assert_uint_lt(commit_and_count_log(txn), (uint64_t)CHURN * 12 / 4);
     ck_assert_uint_eq(get_committed(keyspace, CHURN / 2), 0);
     ck_assert_uint_eq(get_committed(keyspace, CHURN - 1), CHURN - 1);
+    check_and_close();
+}
+END_TEST
+
+/* Nothing is read, and the deletions are a small part of the bytes. */
+START_TEST(created_and_deleted_large_values_take_bounded_memory)
+{
+    static uint8_t value[200000];
+    const size_t size = _i ? sizeof value : sizeof value / 10;
+    uint64_t memory_max = 0;
+
+    open_with(0, NULL);
+    sdb_txn *txn = begin_forgetful(SDB_TXN_WRITE);
+
+    for (uint64_t i = 0; i < 100 * sizeof value / size * 3; i++) {
+        MUST(sdb_put(txn, keyspaces[UNREAD], key_of(i), (sdb_slice){value, size}));
+        del(txn, UNREAD, i);
+        if (sdb__writes_memory(&txn->writes) > memory_max)
+            memory_max = sdb__writes_memory(&txn->writes);
+    }
+    ck_assert_uint_lt(memory_max, (uint64_t)8 * MIB);
+    ck_assert_uint_eq(kv_stats(db).spilled_bytes, 0);
+    sdb_txn_abort(txn);
     check_and_close();
 }
 END_TEST
@@ -251,7 +274,7 @@ START_TEST(a_keyspace_that_the_transaction_created_forgets_too)
     OK(sdb_txn_keyspace_create(txn, "new", NULL, &keyspaces[TREE]));
     churn(txn, TREE, 0, CHURN);
     put(txn, TREE, 7, 7);
-    ck_assert_uint_lt(commit_and_count_log(txn), CHURN * 12 / 4);
+    ck_assert_uint_lt(commit_and_count_log(txn), (uint64_t)CHURN * 12 / 4);
     keyspaces[TREE] = kv_keyspace(db, "new");
     ck_assert_uint_eq(get_committed(TREE, 7), 7);
     check_and_close();
@@ -260,7 +283,7 @@ END_TEST
 
 START_TEST(keys_that_were_spilled_are_forgotten_when_runs_merge)
 {
-    open_with(64 * KIB, NULL);
+    open_with((uint64_t)64 * KIB, NULL);
     sdb_txn *txn = begin_forgetful(SDB_TXN_WRITE);
 
     for (uint64_t i = 0; i < 5000; i++) put(txn, TREE, i, 1);
@@ -338,7 +361,7 @@ START_TEST(a_transaction_that_leaves_nothing_has_still_changed)
     OK(_i ? sdb__writes_spill(&txn->writes) : sdb__writes_compact(&txn->writes));
     OK(sdb_savepoint_rollback(txn, mark));
     ck_assert(sdb__txn_has_changed(txn));
-    ck_assert_uint_eq(sdb__txn_written_bytes(txn), 100 * (20 + 12));
+    ck_assert_uint_eq(sdb__txn_written_bytes(txn), (uint64_t)100 * (20 + 12));
     ck_assert_uint_eq(commit_and_count_log(txn), BODY_HEAD + 12);
     check_and_close();
 }
@@ -370,7 +393,7 @@ START_TEST(old_change_streams_get_every_deletion)
         put(txn, TREE, i, 1);
         MUST(sdb_del(txn, keyspaces[TREE], key_of(i)));
     }
-    ck_assert_uint_ge(commit_and_count_log(txn), CHURN * 12);
+    ck_assert_uint_ge(commit_and_count_log(txn), (uint64_t)CHURN * 12);
     check_and_close();
 }
 END_TEST
@@ -405,7 +428,7 @@ START_TEST(a_forgotten_key_stays_as_another_transaction_has_put_it)
 {
     const bool is_early = _i & 1, is_serializable = _i & 2;
     const int keyspace = _i & 4 ? LSM : TREE;
-    const uint64_t number = 2 * KEPT;
+    const uint64_t number = (uint64_t)2 * KEPT;
 
     open_with(0, NULL);
     sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE | (is_serializable ? SDB_TXN_SERIALIZABLE : 0));
@@ -449,7 +472,7 @@ START_TEST(earlier_releases_conflict_on_every_key)
     sdb_txn *txns[] = {kv_begin(db, SDB_TXN_WRITE), kv_begin(db, SDB_TXN_WRITE)};
 
     churn(txns[0], TREE, 0, CHURN);
-    put(txns[1], TREE, 2 * KEPT, 7);
+    put(txns[1], TREE, (uint64_t)2 * KEPT, 7);
     OK(sdb_txn_commit(txns[_i % 2]));
     IS(sdb_txn_commit(txns[1 - _i % 2]), SDB_CONFLICT);
     check_and_close();
@@ -504,7 +527,7 @@ static struct queue_cost run_queue(uint64_t length, bool deletes_ranges)
 {
     uint64_t search_bytes = 0;
 
-    open_with(128 * KIB, NULL);
+    open_with((uint64_t)128 * KIB, NULL);
     sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
 
     for (uint64_t i = 0; i < 2 * length; i++) put(txn, (int)(i % 2), i / 2 * 2, 1);
@@ -545,6 +568,7 @@ int main(void)
     tcase_add_loop_test(model, random_changes_and_savepoints_match_a_model, 0, 24);
     suite_add_tcase(suite, model);
     tcase_add_loop_test(dropped, created_and_deleted_keys_take_bounded_memory, 0, 4 * KEYSPACES);
+    tcase_add_loop_test(dropped, created_and_deleted_large_values_take_bounded_memory, 0, 2);
     tcase_add_test(dropped, a_keyspace_that_the_transaction_created_forgets_too);
     tcase_add_test(dropped, keys_that_were_spilled_are_forgotten_when_runs_merge);
     suite_add_tcase(suite, dropped);
