@@ -80,6 +80,10 @@ sdb_use sdb_stmt_use(sdb_stmt *stmt, const sdb_db *db)
     const int place = place_of_handle(stmt->sql, db);
 
     if (place == DATABASES_MOST || place == DATABASE_TEMP) return SDB_USE_NONE;
+    /* A new temporary table may hide the one that the plan writes. */
+    if (is_change(stmt) && stmt->state == STMT_READY && !stmt->steps && !stmt_is_current(stmt) &&
+        !session_has_only_main(stmt->sql))
+        ASIDE(sdb__stmt_replan(stmt));
     if (writes_database(stmt, place)) return SDB_USE_WRITE;
     /* A name may mean another table by now. If planning fails, the step reports it. */
     if ((is_change(stmt) || is_definition(stmt)) && stmt->state == STMT_READY && !stmt->steps) {

@@ -109,6 +109,7 @@ START_TEST(a_temporary_table_hides_the_main_one)
     warm_up(_i);
     RUN(db, "CREATE TEMP TABLE t(id INTEGER PRIMARY KEY, a CHECK (a < 52), b);"
             "INSERT INTO t VALUES (1, 50, '')");
+    if (!_i) RUN(other, "BEGIN IMMEDIATE"); /* it needs no lock of the main database any more */
     ck_assert_int_eq(run(update), SQLITE_DONE);
     ck_assert_int_eq(run(update), SQLITE_CONSTRAINT);
     ck_assert_int_eq(value_of_row(), 51);
