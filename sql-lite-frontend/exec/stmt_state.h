@@ -27,6 +27,9 @@ struct sdb_stmt {
     uint64_t checked_version; /* 0: they must run */
     unsigned needs;           /* enum stmt_need */
     bool has_new_types;       /* a parameter has been bound to a value of another type since */
+    bool is_cached;           /* the plan cache owns it */
+    uint16_t reuses;          /* of its entry there, modulo 65,536 */
+    uint64_t entry_bytes;     /* of that entry, which stays while it is in use; 0: it has none */
     struct sdb_stmt *next, *before;
     char *text;
     size_t size;
@@ -49,9 +52,6 @@ struct sdb_stmt {
     bool counts;               /* it gives a row with the number of those that were changed */
     bool is_planned;           /* false also after that has failed */
     bool may_be_cached;        /* a query or a change of the program's own */
-    bool is_cached;            /* the plan cache owns it */
-    uint64_t entry_bytes;      /* of its entry there, which stays while it is in use; 0: none */
-    unsigned reuses;           /* of that entry */
     struct plan_template *template; /* NULL: its plan serves only this text (plan_template.h) */
     bool avoids_vectors;       /* for its next plan (stmt_retry.c) */
     bool is_ignored;           /* it does nothing: somebody who was asked wants it so */

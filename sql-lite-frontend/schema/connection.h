@@ -154,6 +154,7 @@ struct sql_pragmas {
     bool ignores_checks;            /* ignore_check_constraints */
     bool bears_mistakes;            /* writable_schema: ALTER skips invalid definitions */
     bool recursive_triggers, query_only, count_changes;
+    uint8_t unused; /* 0, in place of padding */
 };
 
 struct sdb_sql {

@@ -30,7 +30,7 @@ static void open_file(bool as_guest)
     sdb_options options = SDB_OPTIONS_INIT;
 
     options.flags = SDB_OPEN_SHARED;
-    options.txn_memory_bytes = 1024 * KIB;
+    options.txn_memory_bytes = MIB;
     kv_folder_make(&folder);
     guest = NULL;
     OK(sdb_open(kv_in(&folder, "db"), &options, &owner));

@@ -206,8 +206,8 @@ START_TEST(a_text_column_keeps_the_zone_of_a_bound_time)
         "INSERT INTO t(s) SELECT a FROM (SELECT ? AS a) RETURNING s",
         "WITH v(a) AS (VALUES (?), (?1)) INSERT INTO t(s) SELECT a FROM v RETURNING s",
         "UPDATE t SET s = coalesce(?, s) RETURNING s",
-        "MERGE INTO t USING (SELECT ? AS a) AS v ON true WHEN MATCHED THEN UPDATE SET s = v.a "
-        "RETURNING s",
+        ("MERGE INTO t USING (SELECT ? AS a) AS v ON true WHEN MATCHED THEN UPDATE SET s = v.a "
+         "RETURNING s"),
         "INSERT INTO keyed VALUES (1, '') ON CONFLICT DO UPDATE SET s = ? RETURNING s"};
 
     DO("CREATE TABLE keyed(id INTEGER PRIMARY KEY, s TEXT); INSERT INTO keyed VALUES (1, '')");
