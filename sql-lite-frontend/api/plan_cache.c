@@ -22,6 +22,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/sync/cache_limit.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/api/plan_template.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
@@ -68,7 +69,12 @@ void sdb__plans_done(struct sdb_sql *sql)
 /* Has what is kept be of the present schema: plans would hold old ones in memory. */
 static void forget_old(struct sdb_sql *sql)
 {
-    if (sql->plans.schema != sql->schema) sdb__plans_done(sql);
+    /* Emptying it costs less than a new cache, which asks the system for random seeds. */
+    if (sql->plans.schema != sql->schema && sql->plans.cache) {
+        sdb__cache_set_limit(sql->plans.cache, 0);
+        sdb__cache_set_limit(sql->plans.cache, sql->options.plan_bytes);
+        assert(!sql->plans.templates);
+    }
     sql->plans.schema = sql->schema;
 }
 

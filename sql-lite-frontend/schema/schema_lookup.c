@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/bytes.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 struct name_node {
@@ -24,13 +25,19 @@ struct name_node {
     uint8_t kind, database;
 };
 
-/* FNV-1a, ignoring ASCII case. */
+/* A multiplicative hash of eight bytes at a time, ignoring ASCII case. */
 static uint32_t hash_name(enum name_kind kind, int database, const char *name, size_t length)
 {
-    uint32_t hash = 2166136261U + (uint32_t)kind * DATABASES_MOST + (uint32_t)database;
+    const uint64_t multiplier = UINT64_C(0x9e3779b97f4a7c15), lower = UINT64_C(0x2020202020202020);
+    uint64_t hash = ((uint64_t)kind * DATABASES_MOST + (uint64_t)database) * multiplier, tail = 0;
 
-    for (size_t i = 0; i < length; i++) hash = (hash ^ ((uint8_t)name[i] | 0x20U)) * 16777619U;
-    return hash ^ (hash >> 16);
+    for (; length >= sizeof hash; length -= sizeof hash, name += sizeof hash) {
+        hash = (hash ^ (get_u64((const uint8_t *)name) | lower)) * multiplier;
+        hash ^= hash >> 32;
+    }
+    while (length) tail = tail << 8 | (uint8_t)name[--length];
+    hash = (hash ^ (tail | lower)) * multiplier;
+    return (uint32_t)(((hash ^ (hash >> 32)) * multiplier) >> 32);
 }
 
 static void insert_at(struct name_node **link, struct name_node *node)
