@@ -75,20 +75,29 @@ static bool reads_database(const struct sdb_stmt *s, int place)
             sdb__name_compare(statement->name, "journal_mode") == 0) && names_database(s, place);
 }
 
+/* The loaded schema may list dropped or detached tables. The step reports any failure. */
+static void update_plan(struct sdb_stmt *s)
+{
+    sdb_status status;
+
+    ASIDE(status = sdb__session_look(s->sql));
+    if (status == SDB_OK && !stmt_is_current(s)) ASIDE(sdb__stmt_replan(s));
+}
+
 sdb_use sdb_stmt_use(sdb_stmt *stmt, const sdb_db *db)
 {
     const int place = place_of_handle(stmt->sql, db);
+    const bool is_unstarted = stmt->state == STMT_READY && !stmt->steps;
 
     if (place == DATABASES_MOST || place == DATABASE_TEMP) return SDB_USE_NONE;
     /* A new temporary table may hide the one that the plan writes. */
-    if (is_change(stmt) && stmt->state == STMT_READY && !stmt->steps && !stmt_is_current(stmt) &&
+    if (is_unstarted && is_change(stmt) && !stmt_is_current(stmt) &&
         !session_has_only_main(stmt->sql))
-        ASIDE(sdb__stmt_replan(stmt));
+        update_plan(stmt);
     if (writes_database(stmt, place)) return SDB_USE_WRITE;
-    /* A name may mean another table by now. If planning fails, the step reports it. */
-    if ((is_change(stmt) || is_definition(stmt)) && stmt->state == STMT_READY && !stmt->steps) {
-        if (place == DATABASE_MAIN) ASIDE(sdb__session_look(stmt->sql));
-        if (!stmt_is_current(stmt)) ASIDE(sdb__stmt_replan(stmt));
+    /* A name may mean another table by now. */
+    if (is_unstarted && (is_change(stmt) || is_definition(stmt))) {
+        if (place == DATABASE_MAIN || !stmt_is_current(stmt)) update_plan(stmt);
         if (writes_database(stmt, place)) return SDB_USE_WRITE;
     }
     return reads_database(stmt, place) ? SDB_USE_READ : SDB_USE_NONE;

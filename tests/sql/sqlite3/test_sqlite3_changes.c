@@ -284,6 +284,56 @@ START_TEST(a_statement_is_checked_again_after_its_plan_changes)
 }
 END_TEST
 
+static void attach_aux(void)
+{
+    char text[160];
+
+    (void)snprintf(text, sizeof text, "ATTACH '%s/aux.db' AS aux", folder);
+    RUN(db, text);
+    RUN(db, "CREATE TABLE aux.u(a, b)");
+}
+
+static void remove_aux(void)
+{
+    char aux[64];
+
+    (void)snprintf(aux, sizeof aux, "%s/aux.db", folder);
+    ck_assert_int_eq(unlink(aux), 0);
+}
+
+START_TEST(a_stale_change_of_a_detached_table_fails)
+{
+    attach_aux();
+    sqlite3_stmt *stmt = prepare(db, "UPDATE aux.u SET a = 1 WHERE b = ?");
+
+    RUN(db, "CREATE TEMP TABLE z(a); DETACH aux");
+    ck_assert_int_eq(run(stmt), SQLITE_ERROR);
+    (void)sqlite3_finalize(stmt);
+    remove_aux();
+}
+END_TEST
+
+START_TEST(a_table_that_is_hidden_no_longer_is_locked)
+{
+    char text[160];
+
+    attach_aux();
+    sqlite3_stmt *stmt = prepare(db, "INSERT INTO u VALUES (?, 2)");
+
+    RUN(db, "BEGIN; INSERT INTO log VALUES (1);"
+            "SAVEPOINT s; CREATE TEMP TABLE u(a, b); ROLLBACK TO s");
+    ck_assert_int_eq(run(stmt), SQLITE_DONE);
+    (void)snprintf(text, sizeof text, "ATTACH '%s/aux.db' AS aux", folder);
+    RUN(other, text);
+    ck_assert_int_eq(sqlite3_exec(other, "INSERT INTO u VALUES (3, 4)", NULL, NULL, NULL),
+                     SQLITE_BUSY);
+    OK(sqlite3_finalize(stmt));
+    RUN(db, "COMMIT; DETACH aux");
+    RUN(other, "DETACH aux");
+    remove_aux();
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {a_new_trigger_fires_and_a_dropped_one_does_not,
@@ -302,6 +352,8 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     for (size_t i = 0; i < sizeof tests / sizeof(const TTest *); i++)
         tcase_add_loop_test(cases, tests[i], 0, 2);
+    tcase_add_test(cases, a_stale_change_of_a_detached_table_fails);
+    tcase_add_test(cases, a_table_that_is_hidden_no_longer_is_locked);
     tcase_add_test(cases, a_cached_commit_is_authorized_again);
     tcase_add_test(cases, a_statement_is_checked_again_after_its_plan_changes);
     suite_add_tcase(suite, cases);
