@@ -66,15 +66,18 @@ void sdb__plans_done(struct sdb_sql *sql)
     assert(!sql->plans.templates);
 }
 
+void sdb__plans_empty(struct sdb_sql *sql)
+{
+    if (!sql->plans.cache) return;
+    sdb__cache_set_limit(sql->plans.cache, 0);
+    sdb__cache_set_limit(sql->plans.cache, sql->options.plan_bytes);
+    assert(!sql->plans.templates);
+}
+
 /* Has what is kept be of the present schema: plans would hold old ones in memory. */
 static void forget_old(struct sdb_sql *sql)
 {
-    /* Emptying it costs less than a new cache, which asks the system for random seeds. */
-    if (sql->plans.schema != sql->schema && sql->plans.cache) {
-        sdb__cache_set_limit(sql->plans.cache, 0);
-        sdb__cache_set_limit(sql->plans.cache, sql->options.plan_bytes);
-        assert(!sql->plans.templates);
-    }
+    if (sql->plans.schema != sql->schema) sdb__plans_empty(sql);
     sql->plans.schema = sql->schema;
 }
 

@@ -158,7 +158,8 @@ const struct session_calls sdb__session_calls = {
     .reset = sdb_stmt_reset,
     .release = sdb_stmt_free,
     .reads_only = sdb_stmt_reads_only,
-    .drop_plans = sdb__plans_done,
+    .drop_plans = sdb__plans_empty,
+    .free_plans = sdb__plans_done,
     .warn = sdb_sql_warn,
 };
 

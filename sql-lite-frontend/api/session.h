@@ -25,6 +25,8 @@ SDB_MUST_USE sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, s
 void sdb__plans_give(struct sdb_stmt *stmt);
 /* Removes the entry of a statement that is in use, if it has one, before its plan changes. */
 void sdb__plans_remove(struct sdb_stmt *stmt);
+/* Drops all entries. It costs less than a new cache, which asks the system for random seeds. */
+void sdb__plans_empty(struct sdb_sql *sql);
 void sdb__plans_done(struct sdb_sql *sql);
 /* Frees such a one (stmt.c). */
 void sdb__stmt_destroy(struct sdb_stmt *stmt);

@@ -38,7 +38,7 @@ sdb_status sdb__session_set_cache(struct sdb_sql *sql, int place, int64_t size)
 
 void sdb__session_release_memory(struct sdb_sql *sql)
 {
-    sdb__session_calls.drop_plans(sql);
+    sdb__session_calls.free_plans(sql);
     sdb__spare_blocks_release(&sql->spares, sql->allocator);
     EACH_DATABASE(i)
         if (sql->databases[i].db) sdb__cache_release(sql->databases[i].db);

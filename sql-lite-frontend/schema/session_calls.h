@@ -25,6 +25,8 @@ struct session_calls {
     int (*reads_only)(const sdb_stmt *stmt);
     /* Frees the statements in the plan cache. */
     void (*drop_plans)(sdb_sql *sql);
+    /* Frees the cache too. */
+    void (*free_plans)(sdb_sql *sql);
     /* Attributes a warning to the outermost running statement. */
     void (*warn)(sdb_sql *sql, const char *message);
 };
