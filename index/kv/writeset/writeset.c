@@ -452,7 +452,10 @@ static INLINE void add_late(struct write_set *w, const struct kv_op *op, size_t 
 {
     const uint64_t bit = keyspace_bit(op->keyspace);
 
-    if (!raise_bound(w, op)) w->unordered_bytes += size;
+    /* A deletion also stands for the put that it may replace, taken to be of average size. */
+    if (!raise_bound(w, op))
+        w->unordered_bytes +=
+            size + (op->code == OP_DEL ? w->chunk_bytes / (w->count - w->spilled + 1) : 0);
     write_index_note(&w->index, op->keyspace);
     if (!w->late_count && (w->passed_keyspaces & bit)) {
         w->passed_count++;

@@ -247,7 +247,7 @@ END_TEST
 START_TEST(created_and_deleted_large_values_take_bounded_memory)
 {
     static uint8_t value[200000];
-    const size_t size = _i ? sizeof value : sizeof value / 10;
+    const size_t sizes[] = {500, 3000, 20000, sizeof value}, size = sizes[_i];
     uint64_t memory_max = 0;
 
     open_with(0, NULL);
@@ -568,7 +568,7 @@ int main(void)
     tcase_add_loop_test(model, random_changes_and_savepoints_match_a_model, 0, 24);
     suite_add_tcase(suite, model);
     tcase_add_loop_test(dropped, created_and_deleted_keys_take_bounded_memory, 0, 4 * KEYSPACES);
-    tcase_add_loop_test(dropped, created_and_deleted_large_values_take_bounded_memory, 0, 2);
+    tcase_add_loop_test(dropped, created_and_deleted_large_values_take_bounded_memory, 0, 4);
     tcase_add_test(dropped, a_keyspace_that_the_transaction_created_forgets_too);
     tcase_add_test(dropped, keys_that_were_spilled_are_forgotten_when_runs_merge);
     suite_add_tcase(suite, dropped);
