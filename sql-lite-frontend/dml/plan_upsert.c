@@ -82,9 +82,7 @@ bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struc
 
     for (struct upsert *u = change->upsert; u; u = u->next) c->upsert_count++;
     if (!c->upsert_count) return true;
-    if (c->is_view)
-        sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
-                        "cannot UPSERT a view");
+    if (c->is_view) sdb__parse_fail(r->p, SDB_INVALID, change->table->at, "cannot UPSERT a view");
     if (table->spec)
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
                         table_has_engine(table) ? "ON CONFLICT needs a key, and \"%s\" has none"

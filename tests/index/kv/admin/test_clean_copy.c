@@ -316,7 +316,7 @@ START_TEST(an_unreadable_copy_is_an_io_error_and_no_damage)
 
     put_documents(kv_keyspace(db, "a"), 1);
     put_documents(kv_keyspace(db, "b"), 2);
-    for (bad.offset = 8 * KIB + 100; bad.offset < MIB; bad.offset += 28 * KIB) {
+    for (bad.offset = 8 * KIB + 100; bad.offset < MIB; bad.offset += (uint64_t)28 * KIB) {
         (void)snprintf(path, sizeof path, "/copy%u", (unsigned)bad.offset);
         const sdb_status status = sdb__clean_copy_to_file(db, path, &how);
 
