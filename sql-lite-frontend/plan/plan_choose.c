@@ -62,6 +62,18 @@ static bool keeps_table_order(const struct from *f, const struct choice *c, enum
            (!c->index || c->equal_count + 1 == c->index->count);
 }
 
+/*
+ * Whether that search finds one row at most, in a join whose order has been chosen without it.
+ * The rows then come in the order of a hash join.
+ */
+static bool keeps_join_order(const struct from *f, unsigned i, const struct choice *c,
+                             enum expr_op op)
+{
+    if (!f->steps || op != OP_EQ || c->is || c->lists || c->skipped) return false;
+    return c->index ? c->index->unique && c->equal_count + 1 == c->index->count
+                    : c->equal_count + 1 == f->sources[i]->table->key_count;
+}
+
 /* Is it what an index has: the expression `part`, or if that is NULL a column? */
 static bool is_part(const struct expr *x, const struct source *source, int column,
                     const struct expr *part)
@@ -150,7 +162,9 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
             c->pattern_by = &f->terms[t];
         }
         known = known_side(f, &f->terms[t], i, column, own, collation, &op);
-        if (!known || (must_not_reorder(f, x, known) && !keeps_table_order(f, c, op))) continue;
+        if (!known || (must_not_reorder(f, x, known) && !keeps_table_order(f, c, op) &&
+                       !keeps_join_order(f, i, c, op)))
+            continue;
         if (op == OP_EQ || op == OP_IS) {
             c->is |= (uint32_t)(op == OP_IS) << c->equal_count;
             c->equal[c->equal_count] = known;

@@ -109,6 +109,21 @@ START_TEST(an_index_serves_a_tried_cast_only_if_no_order_changes)
 }
 END_TEST
 
+START_TEST(the_hits_of_a_search_find_their_rows_by_a_text_key)
+{
+    static const char query[] = "EXPLAIN QUERY PLAN SELECT note.id FROM search JOIN note "
+                                "ON note.id = search.id WHERE search MATCH 'w5' ORDER BY rank";
+
+    DO(_i ? "CREATE TABLE note(id TEXT PRIMARY KEY, body TEXT) WITHOUT ROWID"
+          : "CREATE TABLE note(id TEXT PRIMARY KEY, body TEXT)");
+    DO("CREATE VIRTUAL TABLE search USING fts5(id UNINDEXED, body);"
+       "INSERT INTO note SELECT 'n' || id, w FROM t;"
+       "INSERT INTO search SELECT 'n' || id, w FROM t ORDER BY id DESC");
+    ck_assert_ptr_nonnull(strstr(sql_rows(sql, query), "(id=?)"));
+    GIVES(query + strlen("EXPLAIN QUERY PLAN "), "n2705;n1805;n905;n5");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("row order");
@@ -121,6 +136,7 @@ int main(void)
     tcase_add_test(cases, a_text_index_serves_an_untyped_column_only_if_no_order_changes);
     tcase_add_test(cases, a_materialized_view_adds_the_rates_of_its_series);
     tcase_add_test(cases, an_index_serves_a_tried_cast_only_if_no_order_changes);
+    tcase_add_loop_test(cases, the_hits_of_a_search_find_their_rows_by_a_text_key, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
