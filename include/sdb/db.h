@@ -133,7 +133,9 @@ enum {
      * With replication: log and send the operand of an append to a large value, not the result.
      * Change streams then report SDB_CHANGE_MERGE for it. Give the flag to every member.
      */
-    SDB_OPEN_REPLICATE_APPENDS = 1 << 21
+    SDB_OPEN_REPLICATE_APPENDS = 1 << 21,
+    /* Commits are not logged. */
+    SDB_OPEN_NO_LOG = 1 << 24
 };
 
 /*
@@ -289,6 +291,12 @@ typedef struct sdb_options {
      * of the handle's SQL connections. Copied. Default: none.
      */
     const char *compatibility;
+    /*
+     * Read up to this many bytes at the start of the file through a memory mapping, instead of
+     * copying them into the cache. An I/O error then raises SIGBUS; see docs/engine/mapped-reads.md.
+     * Default 0: the file is not mapped.
+     */
+    uint64_t mmap_bytes;
 } sdb_options;
 
 #ifdef __cplusplus
