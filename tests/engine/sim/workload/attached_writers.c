@@ -274,7 +274,8 @@ static void conclude_ledgers(void *model, struct client *client)
 /* A crash can separate a replicated database from the files that it commits with. */
 static bool attaching_is_chosen(void)
 {
-    return world->topology == TOPOLOGY_ONE_FILE && sim_flag("attached_files", 33);
+    return world->topology == TOPOLOGY_ONE_FILE && !world->skips_log &&
+           sim_flag("attached_files", 33);
 }
 
 const struct activity attached_writers = {

@@ -127,9 +127,9 @@ static void commit_record(struct client *client, sdb_txn *txn, struct record *re
 {
     sdb_status status;
 
-    if (world->loses_power) sdb_txn_set_durability(txn, SDB_DURABILITY_FULL);
+    if (may_lose_commits()) sdb_txn_set_durability(txn, SDB_DURABILITY_FULL);
     if (writes) record->txn.outcome = OUTCOME_INFO;
-    status = writes && sim_flag("prepared", 35) && sim_one_in(8)
+    status = writes && prepares_transactions() && sim_one_in(8)
                  ? prepare_and_commit(client, txn, record) : CALL(client, sdb_txn_commit(txn));
     const uint64_t ended = next_moment();
 

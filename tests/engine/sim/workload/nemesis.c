@@ -37,6 +37,7 @@ static void leave(struct participant *victim)
 static void kill_process(struct participant *victim)
 {
     sim_process_kill(victim->process);
+    if (world->skips_log) models_lose_power();
 }
 
 static void stop_process(struct participant *victim)

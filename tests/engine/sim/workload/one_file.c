@@ -34,6 +34,7 @@ static sdb_status open_client(struct client *client, unsigned flags)
     if (world->is_shared) flags |= SDB_OPEN_SHARED;
     if (client->is_readonly) flags |= SDB_OPEN_READONLY;
     else if (world->is_shared && sim_flag("take_turns", 25)) flags |= SDB_OPEN_TAKE_TURNS;
+    if (world->skips_log && !sim_one_in(4)) flags |= SDB_OPEN_NO_LOG;
     options = world_options(flags);
     if (world->has_archive && !client->is_readonly && !relies_on_remembered_archive())
         options.archive_folder = ARCHIVE_PATH;
@@ -243,6 +244,7 @@ void run_on_one_file(void)
     world->is_shared = nemesis->count > 1 || sim_flag("shared", 20);
     world->is_lazy = world->is_shared && sim_flag("lazy", 35);
     world->has_archive = sim_flag("archive", 12);
+    world->skips_log = !world->is_shared && !world->has_archive && sim_flag("no_log", 60);
     for (unsigned i = 0; i < nemesis->count; i++) {
         (void)snprintf(nemesis->participants[i].name, sizeof nemesis->participants->name,
                        "client%u", i);

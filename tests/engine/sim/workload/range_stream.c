@@ -152,5 +152,11 @@ static void follow_stream(struct worker *worker)
     sdb_changes_close(changes);
 }
 
+static bool has_log(void)
+{
+    return !world->skips_log;
+}
+
 const struct activity change_streams = {"streams", 0, 1, .needs_writable = true,
+                                        .is_chosen = has_log,
                                         .shares_with = &range_writers, .step = follow_stream};

@@ -225,7 +225,7 @@ static void write_transaction(struct writer *w, struct version *version)
         return;
     }
     if (sim_one_in(20)) client_sleep(w->client, sim_scale(SIM_MS, 2 * SIM_SECOND));
-    if (!version->is_blind && sim_flag("prepared", 35) && sim_one_in(6))
+    if (!version->is_blind && prepares_transactions() && sim_one_in(6))
         commit_in_two_phases(w, view.txn, version);
     else
         commit(w, view.txn, version);
@@ -297,7 +297,7 @@ static void require_commits(void *context, struct client *client)
 
     for (unsigned i = 0; i < model->range_count; i++)
         committed += range_last_confirmed(&model->ranges[i]);
-    if (!sim_flag("faults", 85) && !sim_flag("final_crash", 30) && !sim_flag("prepared", 35) &&
+    if (!sim_flag("faults", 85) && !sim_flag("final_crash", 30) && !prepares_transactions() &&
         world->topology == TOPOLOGY_ONE_FILE && committed + 20 < model->version_count / 4)
         sim_fail("%s: without any fault, only %u of %u transactions were committed", client->name,
                  committed, model->version_count);

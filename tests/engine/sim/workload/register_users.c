@@ -46,7 +46,7 @@ static void finish_write(const struct access *a, sdb_status status)
     const uint64_t ended = next_moment();
 
     if (status != SDB_OK && !is_in_doubt(status)) cancel(a->op);
-    if (status == SDB_OK && (!world->loses_power || SUCCEEDS(a->client, sdb_sync(a->client->db))))
+    if (status == SDB_OK && (!may_lose_commits() || SUCCEEDS(a->client, sdb_sync(a->client->db))))
         a->op->ret = ended;
 }
 

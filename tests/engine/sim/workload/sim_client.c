@@ -170,8 +170,13 @@ void require_progress(struct client *client)
 
 void close_client(struct client *client)
 {
+    const uint64_t moment = next_moment();
     const sdb_status status = CALL(client, sdb_close(client->db));
 
+    /* On a full disk, a handle may close without having stored its recovery. */
+    if (world->skips_log && status == SDB_OK && !(world->faults & FAULT_SPACE))
+        note_durable(moment);
+    if (world->skips_log && status != SDB_OK) models_lose_power();
     if (status == SDB_BUSY) sim_fail("%s: sdb_close returned BUSY: %s", client->name, sdb_errmsg());
 }
 

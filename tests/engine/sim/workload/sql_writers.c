@@ -300,11 +300,11 @@ static void write_transaction(struct sql_writer *w)
 
 static void write_version(struct sql_writer *w)
 {
-    const int64_t usual = sim_knob("durability", SDB_DURABILITY_FULL, SDB_DURABILITY_NONE);
+    const sdb_durability usual = usual_durability();
 
     if (!w->is_current) w->is_current = resolve_doubts(w);
     if (!w->is_current ||
-        !set_durability(w, (sdb_durability)(sim_one_in(8) ? SDB_DURABILITY_FULL : usual)))
+        !set_durability(w, sim_one_in(8) ? SDB_DURABILITY_FULL : usual))
         return;
     memcpy(w->stamps, w->partition->chain[w->partition->count - 1]->stamps, stamps_bytes(w->model));
     if (w->model->partition_count + SPARE_PARTITIONS < PARTITIONS_MAX && sim_one_in(2))

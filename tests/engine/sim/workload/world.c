@@ -83,9 +83,25 @@ void note_durable(uint64_t moment)
     if (moment > world->durable_moment) world->durable_moment = moment;
 }
 
+bool may_lose_commits(void)
+{
+    return world->loses_power || world->skips_log;
+}
+
+bool prepares_transactions(void)
+{
+    return !world->skips_log && sim_flag("prepared", 35);
+}
+
+sdb_durability usual_durability(void)
+{
+    if (world->skips_log && !sim_flag("durable_without_log", 15)) return SDB_DURABILITY_NONE;
+    return (sdb_durability)sim_knob("durability", SDB_DURABILITY_FULL, SDB_DURABILITY_NONE);
+}
+
 bool choose_durability(sdb_txn *txn)
 {
-    const int64_t usual = sim_knob("durability", SDB_DURABILITY_FULL, SDB_DURABILITY_NONE);
+    const sdb_durability usual = usual_durability();
 
     if (!sim_one_in(8)) return usual == SDB_DURABILITY_FULL;
     const sdb_durability chosen = (sdb_durability)(SDB_DURABILITY_FULL + sim_below(3));
@@ -200,8 +216,7 @@ sdb_options world_options(unsigned flags)
     options.version_bytes = kib_knob("version_kib", 32, 8192);
     options.txn_memory_bytes = kib_knob("txn_kib", 4, 4096);
     options.lsm_memory_bytes = kib_knob("memtable_kib", 4, 256);
-    options.durability =
-        (sdb_durability)sim_knob("durability", SDB_DURABILITY_FULL, SDB_DURABILITY_NONE);
+    options.durability = usual_durability();
     options.group_interval_ms = (unsigned)sim_knob_scale("group_ms", 1, 200);
     options.cache_policy = (sdb_cache_policy)sim_knob("cache_policy", 0, SDB_CACHE_TINYLFU);
     options.direct_io = sim_flag("direct_io", 10);

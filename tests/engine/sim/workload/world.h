@@ -63,6 +63,7 @@ struct world {
     struct promotion *promotion; /* NULL until a replica is to be promoted */
     void *models[ACTIVITIES_MAX];
     bool is_shared, is_lazy, is_encrypted, has_archive, has_base_backup, loses_power;
+    bool skips_log;            /* most handles have no log, so a crash is like a power loss */
     char commit_signal;        /* signalled just before a commit */
 };
 
@@ -125,6 +126,12 @@ bool has_clock_steps(void);
 uint64_t next_moment(void);
 /* Records that all that was seen before `moment` is durable. */
 void note_durable(uint64_t moment);
+/* Whether a commit that has not been synced may be lost. */
+bool may_lose_commits(void);
+/* Whether some transactions are prepared before they commit. */
+bool prepares_transactions(void);
+/* That of a commit which chooses none. */
+sdb_durability usual_durability(void);
 /* Chooses the durability of a commit. Returns true if it will be durable when it returns. */
 bool choose_durability(sdb_txn *txn);
 /* True if a commit that has returned `status` may or may not have been made. */
