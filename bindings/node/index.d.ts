@@ -129,6 +129,8 @@ declare namespace Database {
     fileMustExist?: boolean;
     /** 'posix' makes no io_uring system call, for a sandbox that forbids them; 'auto'. */
     backend?: 'auto' | 'io_uring' | 'posix';
+    /** Writes no log: a crash loses the commits since the last checkpoint. For one process only. */
+    noLog?: boolean;
     /** Sets the SQL dialect, which is stored in the file. */
     dialect?: 'sqlite' | 'standard';
     /** Keeps behaviors of an earlier release: '0.3', '0.4.0', or a list of names; '0.4', none. */

@@ -47,7 +47,8 @@ typedef struct sdb_allocator {
 } sdb_allocator;
 
 /*
- * What a commit has survived when it returns. Every level survives the death of the process.
+ * What a commit has survived when it returns. Every level survives the death of the process, except
+ * NONE on a handle with SDB_OPEN_NO_LOG.
  *   FULL   it is on disk: power may fail at once.
  *   GROUP  power failure may cost the commits of the last `group_interval_ms`. With
  *          SDB_OPEN_NO_THREADS, or if the system refuses a thread, a commit syncs once per
@@ -134,7 +135,14 @@ enum {
      * Change streams then report SDB_CHANGE_MERGE for it. Give the flag to every member.
      */
     SDB_OPEN_REPLICATE_APPENDS = 1 << 21,
-    /* Commits are not logged. */
+    /*
+     * Write no log, for loads and caches (docs/engine/no-log.md). A crash or a power failure takes
+     * the file back to its last checkpoint, which has a prefix of whole commits. sdb_sync,
+     * sdb_checkpoint and sdb_close make all commits durable. The default durability is NONE; a FULL
+     * or GROUP commit waits for a checkpoint. SDB_INVALID refuses what needs a log: sharing,
+     * archives, replication, change streams, prepared transactions and the server. It has no effect
+     * on a read-only handle or on :memory:.
+     */
     SDB_OPEN_NO_LOG = 1 << 24
 };
 
@@ -328,8 +336,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_open(const char *path, const sdb_options *op
 /*
  * Writes a checkpoint, removes the log and frees the handle. All transactions, cursors and change
  * streams must have ended: SDB_BUSY otherwise, and the handle stays open. On any other failure the
- * handle is gone all the same, nothing acknowledged is lost, and the next sdb_open recovers. NULL
- * is allowed.
+ * handle is gone all the same, nothing acknowledged is lost, and the next sdb_open recovers. With
+ * SDB_OPEN_NO_LOG, such a failure may lose the commits since the last sdb_sync. NULL is allowed.
  */
 SDB_API sdb_status sdb_close(sdb_db *db);
 
@@ -363,7 +371,10 @@ SDB_API int sdb_is_inherited(const sdb_db *db);
  */
 SDB_API SDB_MUST_USE sdb_status sdb_checkpoint(sdb_db *db);
 
-/* Makes every commit so far durable, whatever its level. */
+/*
+ * Makes every commit so far durable, whatever its level. With SDB_OPEN_NO_LOG that is a checkpoint,
+ * and after SDB_FULL the call can be repeated.
+ */
 SDB_API SDB_MUST_USE sdb_status sdb_sync(sdb_db *db);
 
 /*

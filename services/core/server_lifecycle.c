@@ -8,6 +8,7 @@
 #include "engine/net/loop_threads.h"
 #include "engine/net/tls.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/no_log.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/cluster/node/node.h"
@@ -161,6 +162,7 @@ sdb_status sdb__server_open(sdb_db *db, const sdb_server_options *options,
     if (!db || !out_server) return FAIL(SDB_INVALID, "sdb_server_open: an argument is NULL");
     if (options && options->size < sizeof options->size)
         return FAIL(SDB_INVALID, "sdb_server_open: the size of the options is not set");
+    TRY(db_require_log(db, "the server"));
     if (options) memcpy(&own, options, options->size < sizeof own ? options->size : sizeof own);
     if (!own.allocator) own.allocator = &sdb__mem_default;
     whole = sdb__mem_zalloc(own.allocator, 1, sizeof *whole);

@@ -36,7 +36,7 @@ static int fail_locked(sqlite3 *db)
 static int unlock_connection(sqlite3 *db)
 {
     const struct place place = {.name = db->filename, .readonly = db->readonly, .must_exist = true,
-                                .key = db->key};
+                                .skips_log = db->flags & BRIDGE_OPEN_NO_LOG, .key = db->key};
 
     return shim_reopen(db, &place);
 }

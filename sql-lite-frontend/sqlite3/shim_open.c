@@ -123,8 +123,7 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
     d->for_readers = !place->memory && place->readonly && stat(path, &about) == 0 &&
                      about.st_size == 0;
     if (d->for_readers) options.flags = SDB_OPEN_READONLY | SDB_OPEN_EMPTY_OK;
-    if (!place->memory) options.flags |= SDB_OPEN_SHARED | SDB_OPEN_LAZY | SDB_OPEN_SQLITE_NAMES;
-    if (!place->memory && shim_takes_turns) options.flags |= SDB_OPEN_TAKE_TURNS;
+    if (!place->memory) options.flags |= SDB_OPEN_SQLITE_NAMES | shim_sharing_flags(place);
     code = shim_open_sqlite_file(db, place, path, d);
     if (code == SQLITE_OK && !d->db)
         code = shim_note_open(db, open_handle(place, path, &options, &d->db));
@@ -197,6 +196,7 @@ static int join_database(sqlite3 *db, const struct place *place, struct database
     }
     if (d && code == SQLITE_OK && (!place->memory || place->has_uri_key))
         code = shim_note_open(db, sdb_encryption_key_check(d->db, place->key));
+    if (d && code == SQLITE_OK) code = shim_check_log(db, place, d);
     if (code != SQLITE_OK) {
         free(name);
         return code;
@@ -471,12 +471,13 @@ static int open_connection(sqlite3 *db, const char *name, int flags, const char 
     int code = shim_read_place(db, name ? name : "", flags, vfs, &place);
 
     if (place.backend) db->backend = place.backend;
+    if (flags & BRIDGE_OPEN_NO_LOG) place.skips_log = true;
     if (code == SQLITE_OK) code = shim_take_uri_key(db, name, &place);
     if (code == SQLITE_OK) code = shim_open_main(db, &place);
     code = shim_open_locked(db, &place, code);
     if (code == SQLITE_OK) code = name_database(db, &place, db->database, &db->filename);
     db->vfs = place.vfs;
-    db->flags = flags;
+    db->flags = flags | (place.skips_log ? BRIDGE_OPEN_NO_LOG : 0);
     db->readonly = place.readonly;
     shim_place_done(&place);
     if (code == SQLITE_OK) code = shim_connect(db, db->database);
@@ -533,7 +534,7 @@ int bridge_open(const char *name, sqlite3 **out, int flags, const char *vfs, con
 
 int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
 {
-    return bridge_open(name, out, flags, vfs, "auto");
+    return bridge_open(name, out, flags & ~BRIDGE_OPEN_NO_LOG, vfs, "auto");
 }
 
 int sqlite3_open(const char *name, sqlite3 **out)

@@ -8,11 +8,13 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <sdb/share.h>
 
 #include "sql-lite-frontend/sqlite3/shim_place.h"
 
 #include "engine/io/io_choice.h"
 #include "engine/text/uri_key.h"
+#include "index/kv/core/above.h"
 
 enum { ACCESS_FLAGS = SQLITE_OPEN_READONLY | SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE };
 
@@ -53,6 +55,16 @@ int shim_take_backend(sqlite3 *db, const char *name, sdb_backend *out)
     return shim_failf(db, SQLITE_ERROR, "the backend must be " IO_BACKEND_NAMES ", got %s", name);
 }
 
+static int take_no_log(sqlite3 *db, const char *value, struct place *place)
+{
+    const int skips_log = sqlite3_uri_boolean(place->name, "sdb_no_log", 0);
+
+    if (skips_log != sqlite3_uri_boolean(place->name, "sdb_no_log", 1))
+        return shim_failf(db, SQLITE_ERROR, "sdb_no_log must be 0 or 1, got %s", value);
+    place->skips_log = skips_log;
+    return SQLITE_OK;
+}
+
 /* file:[//host]/path?option=value&...#... */
 static int read_uri(sqlite3 *db, const char *at, struct place *place, int *flags, const char **vfs)
 {
@@ -75,6 +87,7 @@ static int read_uri(sqlite3 *db, const char *at, struct place *place, int *flags
         if (strcmp(at, "cache") == 0) code = take_cache(db, shim_behind(at), flags);
         if (strcmp(at, "sdb_backend") == 0)
             code = shim_take_backend(db, shim_behind(at), &place->backend);
+        if (strcmp(at, "sdb_no_log") == 0) code = take_no_log(db, shim_behind(at), place);
         if (strcmp(at, "vfs") == 0) *vfs = shim_behind(at);
     }
     return code;
@@ -126,4 +139,20 @@ int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, s
     if (flags & SQLITE_OPEN_NOFOLLOW && !place->memory && has_link(place->name))
         return shim_fail(db, SQLITE_CANTOPEN_SYMLINK, sqlite3_errstr(SQLITE_CANTOPEN));
     return SQLITE_OK;
+}
+
+unsigned shim_sharing_flags(const struct place *place)
+{
+    if (place->skips_log) return SDB_OPEN_NO_LOG;
+    return SDB_OPEN_SHARED | SDB_OPEN_LAZY | (shim_takes_turns ? SDB_OPEN_TAKE_TURNS : 0);
+}
+
+int shim_check_log(sqlite3 *db, const struct place *place, const struct database *d)
+{
+    const bool skips_log = sdb__db_options(d->db)->flags & SDB_OPEN_NO_LOG;
+
+    if (place->memory || place->readonly || d->readonly || skips_log == place->skips_log)
+        return SQLITE_OK;
+    return shim_failf(db, SQLITE_CANTOPEN, "%s: another connection has it open %s a log",
+                      sqlite3_errstr(SQLITE_CANTOPEN), skips_log ? "without" : "with");
 }

@@ -10,6 +10,7 @@ struct place {
     bool memory, readonly, must_exist;
     bool joined;         /* in memory, and shared by name */
     bool may_skip_locks; /* if the file system has none */
+    bool skips_log;      /* SDB_OPEN_NO_LOG */
     bool is_attached;
     bool has_uri_key;    /* among the options of `name` */
     sdb_backend backend; /* SDB_BACKEND_AUTO: the connection's */
@@ -20,6 +21,10 @@ struct place {
 /* `vfs` may be NULL. Errors are reported on `db` (shim_place.c). */
 int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, struct place *place);
 int shim_take_backend(sqlite3 *db, const char *name, sdb_backend *out);
+/* The flags of sdb_open that share the file with other processes, or else SDB_OPEN_NO_LOG. */
+unsigned shim_sharing_flags(const struct place *place);
+/* Before a connection joins an open handle: those that write must agree on having a log. */
+int shim_check_log(sqlite3 *db, const struct place *place, const struct database *d);
 
 /* Whether the place is opened through a program's VFS (vfs/vfs_open.c). */
 bool shim_vfs_opens(const struct place *place);

@@ -73,6 +73,8 @@ static const struct tool_option table[OPTION_TOTAL] = {
     [OPTION_READONLY] = {"readonly", NULL, .help = "open read-only; recovery changes no file"},
     [OPTION_DISCARD_LOG] = {"discard-log", NULL,
                             .help = "open despite a missing or corrupt log, losing its commits"},
+    [OPTION_NO_LOG] = {"no-log", NULL,
+                       .help = "write no log; a crash loses the commits since the last checkpoint"},
     [OPTION_BACKEND] = {"backend", "auto|io_uring|posix", .help = "I/O backend (default auto)"},
     [OPTION_ARCHIVE] = {"archive", "FOLDER|URL",
                         .help = "log archive for point-in-time restore: a directory or s3://..."},
@@ -536,6 +538,7 @@ int args_opening(struct tool *tool, const struct args *args)
     tool->snapshot = args_text(args, OPTION_SNAPSHOT);
     if (args_has(args, OPTION_READONLY)) options->flags |= SDB_OPEN_READONLY;
     if (args_has(args, OPTION_DISCARD_LOG)) options->flags |= SDB_OPEN_DISCARD_LOG;
+    if (args_has(args, OPTION_NO_LOG)) options->flags |= SDB_OPEN_NO_LOG;
     return STATUS_DONE;
 }
 

@@ -64,6 +64,7 @@ enum option_id {
     OPTION_PAGE_SIZE,
     OPTION_READONLY,
     OPTION_DISCARD_LOG,
+    OPTION_NO_LOG,
     OPTION_BACKEND,
     OPTION_ARCHIVE,
     OPTION_KEY_FILE,
@@ -125,9 +126,9 @@ _Static_assert(OPTION_TOTAL <= 128, "an option_set has one bit for each option")
 #define ACCEPT_OPENING                                                                             \
     (ACCEPT(DURABILITY) | ACCEPT(CACHE) | ACCEPT(TXN_MEMORY) | ACCEPT(LOG_COMPRESSION) |           \
      ACCEPT(PAGE_SIZE) | ACCEPT(READONLY) | ACCEPT(DISCARD_LOG) | ACCEPT(BACKEND) |                \
-     ACCEPT(ARCHIVE) | ACCEPT(KEY_FILE))
+     ACCEPT(ARCHIVE) | ACCEPT(KEY_FILE) | ACCEPT(NO_LOG))
 /* The same for what makes no database. */
-#define ACCEPT_READING (ACCEPT_OPENING & ~ACCEPT(PAGE_SIZE))
+#define ACCEPT_READING (ACCEPT_OPENING & ~ACCEPT(PAGE_SIZE) & ~ACCEPT(NO_LOG))
 #define ACCEPT_RANGE   (ACCEPT(PREFIX) | ACCEPT(FROM) | ACCEPT(TO))
 #define ACCEPT_TLS (ACCEPT(TLS_CERT) | ACCEPT(TLS_KEY))
 /* How a client reaches a server. */

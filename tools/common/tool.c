@@ -269,9 +269,11 @@ int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_
     progress.next = progress.begun + 0.5;
     options.progress = show_opening;
     options.progress_context = &progress;
-    options.flags |= SDB_OPEN_SHARED | SDB_OPEN_TAKE_TURNS;
     if (access == TOOL_READ) options.flags |= SDB_OPEN_READONLY;
-    if (access == TOOL_SHELL) options.flags |= SDB_OPEN_READONLY_FALLBACK | SDB_OPEN_LAZY;
+    if (access == TOOL_SHELL) options.flags |= SDB_OPEN_READONLY_FALLBACK;
+    if (!(options.flags & SDB_OPEN_NO_LOG) || options.flags & SDB_OPEN_READONLY)
+        options.flags |=
+            SDB_OPEN_SHARED | SDB_OPEN_TAKE_TURNS | (access == TOOL_SHELL ? SDB_OPEN_LAZY : 0);
     if (access == TOOL_READ || access == TOOL_WRITE || told) options.flags |= SDB_OPEN_MUST_EXIST;
     status = open_or_encrypt(tool, path, &options, &db);
     (void)progress_end(&progress);

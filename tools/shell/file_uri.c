@@ -35,12 +35,15 @@ static const char *apply(const char *parameter, struct bytebuf *path, unsigned *
         *flags |= SDB_OPEN_READONLY;
     } else if (strcmp(parameter, "mode=rw") == 0) {
         *flags |= SDB_OPEN_MUST_EXIST;
+    } else if (strcmp(parameter, "sdb_no_log=1") == 0) {
+        *flags |= SDB_OPEN_NO_LOG;
     } else if (strcmp(parameter, "mode=memory") == 0) {
         bytebuf_clear(path);
     } else {
         for (size_t i = 0; i < sizeof without_effect / sizeof *without_effect; i++)
             if (strcmp(parameter, without_effect[i]) == 0) return NULL;
-        return "unsupported URI parameter; use mode=ro|rw|rwc|memory, immutable=1 or cache";
+        return "unsupported URI parameter; use mode=ro|rw|rwc|memory, immutable=1, sdb_no_log=1 "
+               "or cache";
     }
     return NULL;
 }

@@ -65,6 +65,7 @@ function readSettings(source, options) {
       : check.choice(given.dialect, 'the option "dialect"', DIALECTS),
     compatibility: given.compatibility ?? null,
     backend: check.choice(given.backend ?? 'auto', 'the option "backend"', BACKENDS),
+    noLog: check.flag(given, 'noLog'),
     manualTransactions: check.flag(given, 'manualTransactions', true),
     mustExist: check.flag(given, 'fileMustExist'),
     fileAccess: !('fileAccess' in given) || check.flag(given, 'fileAccess'),
@@ -104,7 +105,7 @@ class Database {
     try {
       connection.call(Op.open, settings.file, Number(settings.readonly), Number(settings.mustExist),
         Number(settings.fileAccess), settings.timeout, settings.logger && 1, settings.image,
-        settings.key, settings.backend);
+        settings.key, Number(settings.noLog), settings.backend);
       const warning = !settings.image && connection.call(Op.checkArchive).string();
       if (warning) process.emitWarning(warning, { code: 'SDB_NOT_ARCHIVED' });
       if (settings.compatibility !== null) setCompatibility(connection, settings.compatibility);

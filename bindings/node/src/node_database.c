@@ -8,7 +8,9 @@
 
 enum { DBCONFIG_LOAD_EXTENSION = 1005 }; /* enables the C call, but not the SQL function */
 
-/* path, readonly, must exist, file access, timeout, verbose, image and key or NULL, backend */
+/*
+ * path, readonly, must exist, file access, timeout, verbose, image and key or NULL, no log, backend
+ */
 static sdb_status open_database(struct session *s, struct wire_reader *in)
 {
     const char *path = take_string(in);
@@ -20,8 +22,10 @@ static sdb_status open_database(struct session *s, struct wire_reader *in)
     s->is_verbose = take_flag(in);
     image = take_bytes(in);
     key = take_bytes(in);
-    PROPAGATE(session_check(s, bridge_open(path, &s->db, readonly ? SQLITE_OPEN_READONLY : writable,
-                                           NULL, take_string(in))));
+    const int flags = (readonly ? SQLITE_OPEN_READONLY : writable) |
+                      (take_flag(in) ? BRIDGE_OPEN_NO_LOG : 0);
+
+    PROPAGATE(session_check(s, bridge_open(path, &s->db, flags, NULL, take_string(in))));
     if (key.size) PROPAGATE(session_check(s, sqlite3_key(s->db, key.data, (int)key.size)));
     PROPAGATE(session_check(s, bridge_check_unlocked(s->db)));
     if (image.size)

@@ -119,6 +119,14 @@ test('the option backend overrides the environment, also for attached files', t 
   throws(() => new Database(newPath(), { backend: /** @type {any} */ ('aio') }), /"backend"/);
 });
 
+test('the option noLog holds for all writers of a file', t => {
+  const file = newPath(), db = new Database(file, { noLog: true });
+  db.exec('CREATE TABLE t(a); INSERT INTO t VALUES (1)');
+  throws(() => new Database(file), /open without a log/);
+  db.close();
+  throws(() => open(t, file).exec('CREATE TABLE t(a)'), /already exists/);
+});
+
 test("errors have SQLite's codes", t => {
   const db = open(t).exec('CREATE TABLE t(a UNIQUE, b REFERENCES t(a))');
   throws(() => db.exec('INSERT INTO t(a) VALUES (1), (1)'), {

@@ -13,7 +13,7 @@ def connect(
     cached_statements: int = 128, uri: bool = False, *,
     autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
     file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
-    compatibility: str | None = None, backend: str = "auto", **extra: Any,
+    compatibility: str | None = None, backend: str = "auto", no_log: bool = False, **extra: Any,
 ) -> Connection:
     """Open or create a database file, or ":memory:". The arguments are those of sqlite3.connect.
 
@@ -24,6 +24,8 @@ def connect(
     `dialect`, "sqlite" or "standard", is stored in the file. By default the file keeps its own.
     `compatibility` keeps behaviors of an earlier release: "0.3", "0.4.0", or a list of names.
     `backend="posix"` makes no io_uring system call, for a sandbox that forbids them.
+    `no_log` writes no log, for loads and caches: a crash loses the commits since the last
+    checkpoint, and no other process can open the file.
     """
     for name, value, default in (
         ("timeout", timeout, 5.0),
@@ -39,6 +41,7 @@ def connect(
         ("dialect", dialect, None),
         ("compatibility", compatibility, None),
         ("backend", backend, "auto"),
+        ("no_log", no_log, False),
     ):
         if value != default:  # a factory need not accept every option
             extra[name] = value

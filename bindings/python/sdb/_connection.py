@@ -64,7 +64,7 @@ class Connection(_native.Connection):
         cached_statements: int = 128, uri: bool = False, *,
         autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
         file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
-        compatibility: str | None = None, backend: str = "auto",
+        compatibility: str | None = None, backend: str = "auto", no_log: bool = False,
     ) -> None:
         if backend not in ("auto", "io_uring", "posix"):
             raise ValueError(f"backend must be 'auto', 'io_uring' or 'posix', got {backend!r}")
@@ -74,7 +74,7 @@ class Connection(_native.Connection):
         timeout_ms = int(min(max(timeout, 0) * 1000, 2**31 - 1))
         self._open(
             os.fsencode(database), uri, timeout_ms, check_same_thread, cached_statements,
-            detect_types, native_types, file_access, backend,
+            detect_types, native_types, file_access, backend, no_log,
         )
         self.row_factory = None
         self.text_factory = str

@@ -72,16 +72,17 @@ static bool lock_and_close(Connection *self)
 static PyObject *connection_open(Connection *self, PyObject *args)
 {
     int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
-    int is_uri, timeout_ms, checks_thread, has_file_access, code;
+    int is_uri, timeout_ms, checks_thread, has_file_access, skips_log, code;
     const char *path, *backend;
     sqlite3 *db;
 
-    if (!PyArg_ParseTuple(args, "ypipiipps:connect", &path, &is_uri, &timeout_ms, &checks_thread,
+    if (!PyArg_ParseTuple(args, "ypipiippsp:connect", &path, &is_uri, &timeout_ms, &checks_thread,
                           &self->cache_size, &self->detect_types, &self->native_types,
-                          &has_file_access, &backend) ||
+                          &has_file_access, &backend, &skips_log) ||
         !lock_and_close(self))
         return NULL;
     if (is_uri) flags |= SQLITE_OPEN_URI;
+    if (skips_log) flags |= BRIDGE_OPEN_NO_LOG;
     WITHOUT_GIL(code = bridge_open(path, &db, flags, NULL, backend));
     if (code == SQLITE_OK) {
         connection_set_database(self, db);

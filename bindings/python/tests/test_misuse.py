@@ -48,6 +48,20 @@ class MisuseTest(DatabaseTest):
         with self.assertRaisesRegex(ValueError, "backend must be"):
             sdb.connect(path, backend="aio")
 
+    def test_writers_must_agree_on_the_log(self) -> None:
+        path = self.path + ".other"
+        for key in None, b"k" * 32:
+            db = sdb.connect(path, no_log=True, key=key)
+            db.executescript("CREATE TABLE t(a); INSERT INTO t VALUES (1)")
+            self.assertFalse(os.path.exists(path + "-sdblog"))
+            with self.assertRaisesRegex(sdb.OperationalError, "open without a log"):
+                sdb.connect(path, key=key)
+            db.close()
+            db = sdb.connect(path, key=key)
+            self.assertEqual(db.execute("SELECT a FROM t").fetchall(), [(1,)])
+            db.close()
+            os.remove(path)
+
     def assert_all_refused(self, uses, message):
         for use in uses:
             self.assertRaisesRegex(sdb.ProgrammingError, message, use)

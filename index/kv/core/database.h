@@ -217,7 +217,8 @@ struct sdb_db {
     struct old_log old_log;
     bool recovers_in_memory;   /* the file has an overlay (deferred.c) */
     _Atomic bool deferred;     /* the overlay must be stored before anything changes */
-    uint64_t lsn;              /* while there is no log: where the next one begins */
+    _Atomic uint64_t lsn;      /* while there is no log: where the next one begins */
+    _Atomic bool is_unlogged;  /* commits have begun without a log (no_log.h) */
     bool changed;              /* since the last checkpoint */
     _Atomic uint64_t checkpoint_lsn; /* the log that a crash would replay begins here */
     _Atomic uint64_t log_budget;     /* log_limit_bytes, or less for lack of space (log_budget.h) */
@@ -646,9 +647,7 @@ SDB_MUST_USE sdb_status sdb__recover_archive(sdb_db *db);
 SDB_MUST_USE sdb_status sdb__recover_store(sdb_db *db);
 
 /* ---- backup.c ---- */
-/*
- * sdb_backup. `fresh`: the copy gets an id of its own, for it will not go on as the original did.
- */
+/* sdb_backup. `fresh`: the copy gets its own id, for it will not go on as the original did. */
 SDB_MUST_USE sdb_status sdb__backup(sdb_db *db, const char *path, bool fresh,
                                     sdb_progress_fn progress, void *context);
 

@@ -25,6 +25,7 @@
 #include "index/kv/core/archive_writer.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/no_log.h"
 #include "wal/wal_archive.h"
 
 /* ---- NAME-archref ------------------------------------------------------------------------- */
@@ -140,6 +141,9 @@ sdb_status sdb__log_archive_adopt(sdb_db *db)
     if (db->archive || (db->options.flags & SDB_OPEN_READONLY) || MUTANT(archive_not_remembered))
         return SDB_OK;
     TRY(find_link(db, superblock, &link));
+    if (db_skips_log(db) && link.location[0] && strcmp(link.database, db->real_path) == 0)
+        return FAIL(SDB_INVALID, "%s cannot be opened without a log, because it archives its log "
+                    "in %.400s: run 'sdb archive forget' first", db->path, link.location);
     if (!link.location[0] || link_obstacle(db, &link)) return SDB_OK;
     db->archive = sdb__mem_strdup(db->allocator, link.location);
     db->archive_is_adopted = db->archive != NULL;

@@ -8,7 +8,10 @@
 #include "wal/wal.h"
 #include "wal/wal_writer.h"
 
-/* At a writable open, before recovery: uses the remembered archive, unless the caller gave one. */
+/*
+ * At a writable open, before recovery: uses the remembered archive, unless the caller gave one.
+ * SDB_INVALID if the file has one and the handle has no log.
+ */
 SDB_MUST_USE sdb_status sdb__log_archive_adopt(sdb_db *db);
 
 /*

@@ -2,6 +2,7 @@
 /* close.c: closing a handle. After a clean close, the file alone is the database. */
 #include <inttypes.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/remote/rados/rados_io.h"
 #include "index/kv/core/above.h"
@@ -76,6 +77,9 @@ sdb_status sdb__db_finish(sdb_db *db)
 
     sdb__workers_stop(db);
     status = close_cleanly(db);
+    /* A step before the last checkpoint may have failed, and no log has these commits. */
+    if (status != SDB_OK && db->is_unlogged && !MUTANT(failed_close_drops_unlogged))
+        ASIDE(sdb_sync(db));
     sdb__db_free(db);
     return status;
 }

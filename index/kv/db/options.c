@@ -61,6 +61,17 @@ static void fit_machine(sdb_options *o)
     if (!o->scan_threads) o->scan_threads = clamp_threads(processors, SCAN_THREADS_MOST);
 }
 
+static sdb_status fill_no_log(sdb_options *o)
+{
+    if (o->flags & SDB_OPEN_READONLY) o->flags &= ~(unsigned)SDB_OPEN_NO_LOG;
+    if (!(o->flags & SDB_OPEN_NO_LOG)) return SDB_OK;
+    if (o->flags & SDB_OPEN_SHARED || o->archive_folder)
+        return FAIL(SDB_INVALID, "options: %s needs a log, so the database cannot be opened "
+                    "without one", o->archive_folder ? "an archive" : "sharing between processes");
+    if (!o->durability) o->durability = SDB_DURABILITY_NONE;
+    return SDB_OK;
+}
+
 sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
 {
     sdb_options o = {0};
@@ -77,6 +88,7 @@ sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
     if (!o.log_limit_bytes) o.log_limit_bytes = default_log_limit(o.checkpoint_bytes);
     if (!o.lsm_memory_bytes) o.lsm_memory_bytes = default_lsm_memory(o.cache_bytes);
     if (o.flags & SDB_OPEN_NO_THREADS) o.scan_threads = 1;
+    TRY(fill_no_log(&o));
     if (!o.durability) o.durability = SDB_DURABILITY_FULL;
     if (!o.group_interval_ms) o.group_interval_ms = 100;
     if (!o.allocator) o.allocator = &sdb__mem_default;

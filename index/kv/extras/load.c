@@ -32,6 +32,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/legacy/behaviors.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/takeover.h"
 #include "index/kv/extras/load_record.h"
@@ -314,7 +315,7 @@ static sdb_status commit(sdb_load *load)
     }
     TRY(sdb__lsm_build_finish(&load->build));
     if (load->count == 0) return SDB_OK;
-    if (load->build.table_count && !MUTANT(load_logged_before_its_checkpoint))
+    if (load->build.table_count && !db_skips_log(db) && !MUTANT(load_logged_before_its_checkpoint))
         TRY(sdb__db_checkpoint(db, false));
     TRY(sdb__turn_begin(db, &has_turn));
     status = try_commit(load);

@@ -13,6 +13,7 @@
 #include "engine/pager/space.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/keyspace_hold.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 
@@ -95,7 +96,7 @@ static sdb_status work_off(struct lsm *lsm, uint64_t since_ns, bool *out_has_mor
     do {
         status = watch_lull(lsm, &lull);
         if (status == SDB_OK) status = sdb__lsm_merge_due(lsm);
-        if (status == SDB_OK && !db->is_memory && !atomic_load(&db->wal))
+        if (status == SDB_OK && !db->is_memory && !db_has_begun_commits(db))
             status = sdb__db_checkpoint(db, false);
     } while (status == SDB_OK &&
              !(out_has_more && is_another_full(db, lsm) && !MUTANT(one_keyspace_starves_others)));

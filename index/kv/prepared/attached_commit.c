@@ -18,6 +18,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/prepared/prepared_txn.h"
 #include "index/kv/txn/commit.h"
@@ -355,12 +356,24 @@ static sdb_status coordinate(sdb_txn **txns, size_t count)
     return finish_all(&c, status == SDB_OK ? c.late_error : status);
 }
 
+static sdb_status require_logs(sdb_txn *const *txns, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (is_participant(txns[i]))
+            TRY(db_require_log(txns[i]->db, "a transaction that changes several files"));
+    return SDB_OK;
+}
+
 sdb_status sdb__attached_commit(sdb_txn **txns, size_t count)
 {
     size_t participants = 0;
 
     for (size_t i = 0; i < count; i++) participants += is_participant(txns[i]);
     assert(count <= PARTICIPANTS_MAX);
-    return participants < 2 || MUTANT(attached_commit_in_one_phase) ? SDB_END
-                                                                    : coordinate(txns, count);
+    if (participants < 2 || MUTANT(attached_commit_in_one_phase)) return SDB_END;
+    const sdb_status status = require_logs(txns, count);
+
+    if (status == SDB_OK) return coordinate(txns, count);
+    while (count) sdb_txn_abort(txns[--count]);
+    return status;
 }

@@ -11,6 +11,7 @@
 #include "index/kv/core/catalog_change.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/prepared/prepared_txn.h"
@@ -349,6 +350,7 @@ static sdb_status before_prepare(sdb_txn *txn, const char *id)
     if (txn_has_ended(txn)) return txn_fail_ended();
     if (!(txn->flags & SDB_TXN_WRITE) || !txn->has_snapshot)
         return FAIL(SDB_INVALID, "a read-only transaction or a batch cannot be prepared");
+    TRY(db_require_log(txn->db, "a prepared transaction"));
     /* From the existence of this keyspace, data models know that they are not alone. */
     if (txn->hooks && !db_is_guest(txn->db) && !db_is_follower(txn->db))
         TRY(sdb__keyspace_prepared(txn->db, &records));

@@ -24,6 +24,7 @@
 #include "engine/io/cipher.h"
 #include "engine/platform/tunable.h"
 #include "index/kv/core/keyspace_retire.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/writeset/body.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/range_lock.h"
@@ -104,6 +105,7 @@ static sdb_status open_changes(sdb_db *db, const uint64_t *given_lsn, uint64_t k
     if (db->is_memory) return FAIL(SDB_INVALID, ":memory: has no log to read changes from");
     if (db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only, so it has no changes to stream", db->path);
+    TRY(db_require_log(db, "a change stream"));
     (void)db_reads_as_guest(db); /* a deposed owner becomes one before it locks anything */
     c = sdb__mem_zalloc(db->allocator, 1, sizeof *c);
     if (!c) return SDB_NOMEM;

@@ -24,6 +24,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/backup_mark.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/pending_history.h"
 
 #define EPOCH_MS UINT64_C(1735689600000)
@@ -39,7 +40,7 @@ sdb_status sdb__history_begin(sdb_db *db)
     const uint64_t now_ms = sdb__pager_now_ms();
     uint64_t lsn = larger_lsn(db->lsn, sdb__pager_superblock(db->pager)->lsn);
 
-    assert(!db->readonly && !atomic_load(&db->wal));
+    assert(!db->readonly && !db_has_begun_commits(db));
     if (MUTANT(restore_reuses_lsns)) return SDB_OK;
     if (now_ms > EPOCH_MS) lsn = larger_lsn(lsn, (now_ms - EPOCH_MS) * LSNS_PER_MS);
     lsn += HISTORY_SKIP_MIN_BYTES + sdb__random_seed() % (HISTORY_SKIP_MIN_BYTES / 8) * 8;
@@ -79,7 +80,7 @@ void sdb__history_end_if_unused(sdb_db *db)
     if (db->guest) return;
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     (void)pthread_mutex_lock(&db->commit_lock);
-    if (db->last_commit == 0 && !atomic_load(&db->wal)) sdb__history_end(db);
+    if (db->last_commit == 0 && !db_has_begun_commits(db)) sdb__history_end(db);
     (void)pthread_mutex_unlock(&db->commit_lock);
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* replication_open.c: starts the replication of a database, or takes the database out of it. */
+#include "index/kv/core/no_log.h"
 #include "index/kv/replication/replication_state.h"
 
 #include <inttypes.h>
@@ -155,6 +156,7 @@ sdb_status sdb_replication_open(sdb_db *db, const sdb_replication_options *optio
     if (!db || !out_replication)
         return FAIL(SDB_INVALID, "sdb_replication_open: an argument is NULL");
     TRY(fill_options(options, &filled));
+    TRY(db_require_log(db, "replication"));
     TRY(check_handle(db)); /* for good: no other process could take its place */
     sdb__share_note_role(db);
     TRY(sdb__replication_find(db, &r));

@@ -26,6 +26,7 @@
  *   publish   New snapshots see the commit, and kind->published is called.
  *   -- commit_lock is released; then kind->leave --
  *   sync      Flushes or syncs the log, as the durability asks. Concurrent commits share one sync.
+ *             A handle without a log appends nothing, and syncs by a checkpoint (core/no_log.h).
  *
  * A failure before the append changes no content. A failure after it kills the handle, because
  * memory may hold a part of the commit; recovery applies all or none of it. SDB_IO from any stage
@@ -117,6 +118,7 @@
 #include "engine/pager/file_check.h"
 #include "index/kv/core/latest_commit.h"
 #include "index/kv/core/merge.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/optional_log.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
@@ -230,7 +232,7 @@ static void drop_extents(sdb_db *db, const struct prepared *extents)
 
 sdb_status sdb__commit_admit(sdb_db *db)
 {
-    if (!db->is_memory && !atomic_load_explicit(&db->wal, memory_order_acquire))
+    if (!db->is_memory && !db_has_begun_commits(db))
         TRY(as_write_failure(sdb__commit_create_log(db)));
     TRY(as_write_failure(sdb__db_wait_for_log(db)));
     sdb__lsm_slow_down(db);
@@ -430,6 +432,20 @@ static bool is_group_sync_due(sdb_db *db)
     return true;
 }
 
+/*
+ * A GROUP commit must survive a crash of the process too, which only a checkpoint ensures. The
+ * commit is already visible, so any failure kills the handle, as a failed sync of the log does.
+ */
+static APART sdb_status sync_without_log(sdb_db *db, uint64_t lsn)
+{
+    if (db->is_memory || MUTANT(unlogged_full_commit_not_synced)) return SDB_OK;
+    const sdb_status status = sdb__commit_sync_unlogged(db, lsn);
+
+    if (status == SDB_OK) return SDB_OK;
+    (void)sdb__db_kill(db, status);
+    return SDB_IO;
+}
+
 static sdb_status sync_log(const struct pipeline *p)
 {
     sdb_db *db = p->commit->db;
@@ -438,7 +454,7 @@ static sdb_status sync_log(const struct pipeline *p)
     sdb_status status;
 
     ASSERT_NOT_HELD(&db->commit_lock);
-    if (!wal) return SDB_OK;
+    if (!wal) return durability == SDB_DURABILITY_NONE ? SDB_OK : sync_without_log(db, p->lsn);
     if (durability == SDB_DURABILITY_GROUP && is_group_sync_due(db))
         durability = SDB_DURABILITY_FULL;
     status = durability == SDB_DURABILITY_FULL ? sdb__wal_sync(wal, p->lsn)

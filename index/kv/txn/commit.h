@@ -101,6 +101,11 @@ SDB_MUST_USE sdb_status sdb__commit_check_versions(sdb_db *db, const struct writ
 SDB_MUST_USE sdb_status sdb__commit_resolve_merges(sdb_db *db, const struct write_set *w,
                                                    bool keeps_appends, struct write_set *merged);
 
+/* ---- durable.c ---- */
+
+/* Makes the unlogged commits up to `lsn` durable, by a checkpoint if none has them yet. */
+SDB_MUST_USE sdb_status sdb__commit_sync_unlogged(sdb_db *db, uint64_t lsn);
+
 /* ---- commit_log.c ---- */
 
 enum { COMMIT_SETS_MAX = 5 };
@@ -111,7 +116,7 @@ struct commit_body {
     size_t set_count, op_count, range_count;
 };
 
-/* Creates the log for the first commit since the file was opened. Takes locks. */
+/* Creates the log, or begins without one, for the first commit of a handle. Takes locks. */
 SDB_MUST_USE sdb_status sdb__commit_create_log(sdb_db *db);
 /* Appends the commit to the log, if there is one. Under commit_lock. */
 SDB_MUST_USE sdb_status sdb__commit_append(const struct commit *c, const struct commit_body *body,

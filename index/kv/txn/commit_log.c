@@ -4,11 +4,13 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/invariant.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
 #include "index/kv/core/log_archive.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/core/merge.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/pending_history.h"
 #include "index/kv/txn/commit.h"
 
@@ -62,6 +64,28 @@ static sdb_status begin_log_locked(sdb_db *db)
     return SDB_OK;
 }
 
+/* The same for a handle without a log. The superblock must stop saying that the file is erased. */
+static sdb_status begin_unlogged_locked(sdb_db *db)
+{
+    ASSERT_HELD(&db->checkpoint_lock);
+    ASSERT_HELD(&db->commit_lock);
+    assert(!db->host && !db->archive && !db->log_id);
+    if (atomic_load(&db->is_unlogged)) return SDB_OK;
+    TRY(db_may_commit(db));
+    sdb_status status = MUTANT(unlogged_backup_keeps_mark) ? SDB_OK
+                                                           : sdb__history_begin_pending(db);
+
+    if (status == SDB_OK && !MUTANT(unlogged_file_stays_erased))
+        status = sdb__pager_announce_log(db->pager, 0, db->lsn);
+    if (status != SDB_OK) return status == SDB_IO ? sdb__db_kill(db, status) : status;
+    if (!MUTANT(unlogged_commits_keep_log_id))
+        db->history = sdb__log_folder_new_id(db->options.flags, db->history);
+    db->log_first = db->lsn;
+    atomic_store(&db->checkpoint_lsn, db->lsn);
+    atomic_store(&db->is_unlogged, true);
+    return SDB_OK;
+}
+
 sdb_status sdb__commit_create_log(sdb_db *db)
 {
     sdb_status status;
@@ -69,7 +93,7 @@ sdb_status sdb__commit_create_log(sdb_db *db)
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     (void)pthread_mutex_lock(&db->commit_lock);
-    status = begin_log_locked(db);
+    status = db_skips_log(db) ? begin_unlogged_locked(db) : begin_log_locked(db);
     (void)pthread_mutex_unlock(&db->commit_lock);
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
     return status;
@@ -148,6 +172,18 @@ static sdb_status append_long_body(struct wal *wal, struct body_reader *b, uint6
     return b->has_failed ? sdb__db_kill(b->commit->db, status) : status;
 }
 
+/* Returns the LSN of a commit that is not logged. LSNs are multiples of 8. */
+static uint64_t advance_lsn(sdb_db *db, const struct commit_body *body)
+{
+    uint64_t lsn = atomic_load_explicit(&db->lsn, memory_order_relaxed) + BODY_HEAD;
+
+    for (size_t i = 0; i < body->set_count && !MUTANT(unlogged_bytes_not_counted); i++)
+        lsn += (body->sets[i]->bytes + 7) / 8 * 8;
+    atomic_store_explicit(&db->lsn, lsn, memory_order_relaxed);
+    db->changed = true;
+    return lsn;
+}
+
 sdb_status sdb__commit_append(const struct commit *c, const struct commit_body *body,
                               uint64_t *out_lsn)
 {
@@ -158,7 +194,11 @@ sdb_status sdb__commit_append(const struct commit *c, const struct commit_body *
     size_t count = 0;
 
     ASSERT_HELD(&db->commit_lock);
-    if (!wal) return SDB_OK;
+    if (!wal) {
+        assert(db->is_memory || db->is_unlogged);
+        if (!db->is_memory) *out_lsn = advance_lsn(db, body);
+        return SDB_OK;
+    }
     put_u64(head, db->last_commit + 1);
     put_u64(head + 8, db->commit_ms);
     pieces[count++] = (struct wal_piece){head, sizeof head};

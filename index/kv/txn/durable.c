@@ -13,7 +13,9 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/txn/commit.h"
 
 /* That the log is durable up to here. */
 struct wish {
@@ -42,6 +44,15 @@ static sdb_status sync_old_log(sdb_db *db)
     return status;
 }
 
+sdb_status sdb__commit_sync_unlogged(sdb_db *db, uint64_t lsn)
+{
+    assert(db->is_unlogged);
+    if (atomic_load(&db->checkpoint_lsn) >= lsn) return SDB_OK;
+    TRY(sdb__db_checkpoint(db, false));
+    assert(atomic_load(&db->checkpoint_lsn) >= lsn);
+    return SDB_OK;
+}
+
 static sdb_status fulfil(const struct wish *wish)
 {
     TRY(sdb__db_alive(wish->db));
@@ -49,6 +60,8 @@ static sdb_status fulfil(const struct wish *wish)
     if (wish->db->recovers_in_memory && (wish->db->readonly || db_is_deferred(wish->db)) &&
         wish->db->old_log.folder && !MUTANT(replayed_log_not_synced))
         return sync_old_log(wish->db);
+    if (atomic_load(&wish->db->is_unlogged) && !MUTANT(unlogged_sync_does_nothing))
+        return sdb__commit_sync_unlogged(wish->db, wish->lsn);
     if (wish->wal && sdb__wal_sync(wish->wal, wish->lsn) != SDB_OK)
         return db_is_guest(wish->db) ? fulfil(wish) : sdb__db_kill(wish->db, SDB_IO);
     return SDB_OK;
@@ -58,7 +71,7 @@ static struct wish wish_for_all(sdb_db *db)
 {
     struct wal *wal = atomic_load(&db->wal);
 
-    return (struct wish){db, wal, wal ? sdb__wal_end(wal) : 0};
+    return (struct wish){db, wal, wal ? sdb__wal_end(wal) : db->lsn};
 }
 
 sdb_status sdb_sync(sdb_db *db)

@@ -10,6 +10,7 @@
  * or if the system refuses one, the commit that notices does it all.
  * A merge into a large value counts as more log than it writes, because a replay reads the value.
  * While commits miss the cache, the space of replaced pages counts instead of the dirty ones.
+ * A handle without a log counts the bytes that it would have logged (core/no_log.h).
  * An LSM keyspace also asks for one when that would free much space (reclaim_urgency).
  * Invariants: I1 the log is durable up to the cut before a superblock says that it begins there. I2
  *   the log is trimmed only after that superblock is durable.
@@ -30,6 +31,7 @@
 #include "index/kv/core/format_level.h"
 #include "index/kv/core/keyspace_retire.h"
 #include "index/kv/core/log_archive.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/optional_log.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
@@ -189,7 +191,9 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
     if (status != SDB_OK) return sdb__db_kill(db, SDB_IO);
     status = write_cut(db, kind, name, &state);
     if (status == SDB_OK) {
-        status = sdb__pager_checkpoint_finish(db->pager, &state, last);
+        const bool writes_both = last || (db->is_unlogged && !MUTANT(unlogged_single_superblock));
+
+        status = sdb__pager_checkpoint_finish(db->pager, &state, writes_both);
         if (status == SDB_IO) return sdb__db_kill(db, status);
     }
     if (status != SDB_OK) { /* given up: what was changed still is */
@@ -199,7 +203,7 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
         return status;
     }
     atomic_store(&db->checkpoint_lsn, state.lsn);
-    if (last) db->lsn = state.lsn;
+    if (last && wal) db->lsn = state.lsn;
     if (wal && !last) status = give_up_log(db, kind);
     if (status == SDB_OK && !last && !(db->options.flags & SDB_OPEN_KEEP_SPACE))
         status = sdb__pager_give_back(db->pager, GIVE_BACK_MOST);
@@ -230,7 +234,7 @@ static sdb_status checkpoint_as_owner(sdb_db *db, enum checkpoint_kind kind, con
         status = run_checkpoint(db, kind, name, &(bool){false});
     else if (status == SDB_OK && kind != CHECKPOINT_LAST)
         sdb__disk_reserve_adjust(db);
-    if (status == SDB_OK || (status == SDB_FULL && db->disk_reserve))
+    if (status == SDB_OK || (status == SDB_FULL && (db->disk_reserve || db->is_unlogged)))
         db->is_disk_full = status == SDB_FULL;
     if (status == SDB_OK && kind == CHECKPOINT_FULL)
         status = mark_log_optional(db);
@@ -300,9 +304,7 @@ static inline uint64_t log_bytes_before(sdb_db *db, uint64_t end)
 
 static uint64_t log_bytes(sdb_db *db)
 {
-    struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
-
-    return wal ? log_bytes_before(db, sdb__wal_end(wal)) : 0;
+    return db_has_begun_commits(db) ? log_bytes_before(db, db_log_end(db)) : 0;
 }
 
 /* True when the log or the cache asks for a checkpoint. */
@@ -311,8 +313,8 @@ static bool is_due(sdb_db *db)
     struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
     uint64_t end, bytes, budget;
 
-    if (!wal) return false;
-    end = sdb__wal_end(wal);
+    if (!wal && !atomic_load_explicit(&db->is_unlogged, memory_order_acquire)) return false;
+    end = wal ? sdb__wal_end(wal) : db->lsn;
     bytes = log_bytes_before(db, end);
     budget = log_budget(db, wal, end);
     if (bytes >= budget) atomic_store_explicit(&db->log_full, true, memory_order_relaxed);
@@ -382,7 +384,7 @@ static enum reclaim reclaim_urgency(sdb_db *db)
     sdb__pager_stats(db->pager, &stats);
     owned = stats.used_bytes - stats.held_bytes;
     replaced = owned > content ? owned - content : 0;
-    freed = replaced + log_bytes(db);
+    freed = replaced + (db_skips_log(db) ? 0 : log_bytes(db));
     if (freed < stats.dirty_pages * sdb__pager_page_size(db->pager) ||
         sdb__pager_is_pinned(db->pager) || MUTANT(replaced_tables_wait_for_the_log))
         return RECLAIM_LATER;
@@ -421,9 +423,10 @@ sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top)
 static sdb_status log_is_full(sdb_db *db, sdb_status status, const char *why)
 {
     return FAIL(status,
-                "%s: the log has reached its limit of %" PRIu64
-                " bytes, and the checkpoint failed: %s",
-                db->path, db->options.log_limit_bytes, why);
+                "%s: %s limit of %" PRIu64 " bytes, and the checkpoint failed: %s", db->path,
+                db_skips_log(db) ? "the unlogged commits have reached their"
+                                 : "the log has reached its",
+                db->options.log_limit_bytes, why);
 }
 
 /* Has a checkpoint made, by the thread for it if there is one. `why`: what it said if it failed. */

@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/pager_erase.h"
 #include "engine/pager/superblock.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "wal/wal_erase.h"
@@ -117,8 +118,8 @@ static sdb_status turn_on_locked(sdb_db *db, enum requester requester)
     e->requests++;
     if (requester != FOR_SINGLE_REQUEST) e->schedule.is_automatic = true;
     if (requester == FOR_GUEST_USER) e->has_foreign_deletions = e->has_guest_users = true;
-    /* Without a log, the superblock that announces one will have the flag. */
-    if (superblock->owes_erasure || !atomic_load(&db->wal)) return SDB_OK;
+    /* Otherwise the superblock that precedes the first commit will have the flag. */
+    if (superblock->owes_erasure || !db_has_begun_commits(db)) return SDB_OK;
     return store_flags(db, true, false);
 }
 

@@ -13,6 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/background_error.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/sharing.h"
 
 #define INTERVAL_MS TUNABLE("erasure_interval_ms", 5000, 20)
@@ -33,9 +34,7 @@ void sdb__erasure_schedule_done(struct erasure_schedule *schedule)
 
 static uint64_t log_end(sdb_db *db)
 {
-    struct wal *wal = db->guest ? NULL : atomic_load(&db->wal);
-
-    return wal ? sdb__wal_end(wal) : 0;
+    return !db->guest && db_has_begun_commits(db) ? db_log_end(db) : 0;
 }
 
 void sdb__erasure_restart_clock(sdb_db *db, uint64_t duration_ns)

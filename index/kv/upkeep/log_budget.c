@@ -3,6 +3,7 @@
 #include "index/kv/upkeep/log_budget.h"
 
 #include "engine/base/mutant.h"
+#include "index/kv/core/no_log.h"
 
 enum {
     FREE_SHARE = 4,          /* of the free space, for the log */
@@ -28,11 +29,10 @@ void sdb__log_budget_measure(sdb_db *db, struct wal *wal, uint64_t end_lsn)
     if (MUTANT(log_ignores_free_space)) share = UINT64_MAX;
     step = share / MEASUREMENTS < MEASURED_BYTES_MAX ? share / MEASUREMENTS : MEASURED_BYTES_MAX;
     set_budget(db, share < limit ? share : limit, end_lsn + step);
-    sdb__wal_limit_segments(wal, share / SEGMENTS);
+    if (wal) sdb__wal_limit_segments(wal, share / SEGMENTS);
 }
 
 void sdb__log_budget_suspend(sdb_db *db)
 {
-    set_budget(db, db->options.log_limit_bytes,
-               sdb__wal_end(atomic_load(&db->wal)) + WAL_SEGMENT_LEAST);
+    set_budget(db, db->options.log_limit_bytes, db_log_end(db) + WAL_SEGMENT_LEAST);
 }

@@ -11,6 +11,7 @@
 
 #include "index/kv/core/database.h"
 
+/* `wal` is NULL for a handle without a log. */
 void sdb__log_budget_measure(sdb_db *db, struct wal *wal, uint64_t end_lsn);
 /* Gives the log its full limit for a while, because a checkpoint has failed to make room. */
 void sdb__log_budget_suspend(sdb_db *db);

@@ -180,6 +180,33 @@ START_TEST(the_posix_backend_makes_no_io_uring_call)
 }
 END_TEST
 
+START_TEST(a_uri_turns_the_log_off)
+{
+    ck_assert_int_eq(sqlite3_open("file:a.db?sdb_no_log=maybe", &db), SQLITE_ERROR);
+    ck_assert_str_eq(sqlite3_errmsg(db), "sdb_no_log must be 0 or 1, got maybe");
+    OK(sqlite3_close(db));
+    OK(sqlite3_open("file:a.db?sdb_no_log=1", &db));
+    RUN(db, "CREATE TABLE t(a); INSERT INTO t VALUES (1); VACUUM; VACUUM INTO 'b.db'");
+    ck_assert_int_ne(access("a.db-sdblog", F_OK), 0);
+    ck_assert_int_eq(sqlite3_open("a.db", &other), SQLITE_CANTOPEN);
+    ck_assert_ptr_nonnull(strstr(sqlite3_errmsg(other), "has it open without a log"));
+    OK(sqlite3_close(other));
+    OK(sqlite3_open_v2("a.db", &other, SQLITE_OPEN_READONLY, NULL));
+    RUN(db, "ATTACH 'b.db' AS b; INSERT INTO b.t VALUES (2)");
+    OK(access("b.db-sdblog", F_OK));
+    RUN(db, "BEGIN; INSERT INTO main.t VALUES (4); INSERT INTO b.t VALUES (4)");
+    ck_assert_int_ne(sqlite3_exec(db, "COMMIT", NULL, NULL, NULL), SQLITE_OK);
+    ck_assert_ptr_nonnull(strstr(sqlite3_errmsg(db), "changes several files needs a log"));
+    RETURNS(db, "SELECT sum(a) FROM b.t", "3");
+    RETURNS(other, "SELECT sum(a) FROM t", "1");
+    OK(sqlite3_close(db));
+    OK(sqlite3_close(other));
+    OK(sqlite3_open("a.db", &db));
+    RETURNS(db, "SELECT sum(a) FROM t", "1");
+    ck_assert_int_eq(sqlite3_open("file:a.db?sdb_no_log=1", &other), SQLITE_CANTOPEN);
+}
+END_TEST
+
 /* ---- files -------------------------------------------------------------------------------- */
 
 START_TEST(a_file_of_zero_bytes_is_an_empty_database)
@@ -578,6 +605,7 @@ int main(void)
     tcase_add_test(cases, a_write_to_a_replaced_file_fails);
     tcase_add_loop_test(cases, a_new_connection_gets_the_copy_that_has_overwritten_the_file, 0, 2);
     tcase_add_loop_test(cases, the_posix_backend_makes_no_io_uring_call, 0, 2);
+    tcase_add_test(cases, a_uri_turns_the_log_off);
     tcase_add_loop_test(cases, a_file_of_zero_bytes_is_an_empty_database, 0, 2);
     tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 2);
     tcase_add_loop_test(cases, a_failed_insert_keeps_the_write_lock_of_its_transaction, 0, 2);

@@ -7,7 +7,9 @@
 
 #include "tools/common/args.h"
 
-#define ACCEPT_SERVE (ACCEPT(SET) | ACCEPT(FORCE) | ACCEPT(JSON) | ACCEPT_CLIENT | ACCEPT_OPENING)
+#define ACCEPT_SERVE                                                                               \
+    (ACCEPT(SET) | ACCEPT(FORCE) | ACCEPT(JSON) | ACCEPT_CLIENT |                                  \
+     (ACCEPT_OPENING & ~ACCEPT(NO_LOG)))
 
 #define SERVE_DETAILS                                                                              \
     "Serves FILE over HTTP, creating it if needed, until SIGINT or SIGTERM. The first start\n"     \

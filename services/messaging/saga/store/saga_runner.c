@@ -15,6 +15,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/no_log.h"
 #include "services/messaging/saga/store/saga_store.h"
 
 enum {
@@ -236,7 +237,7 @@ static sdb_status await_change(sdb_db *db, sdb_changes **feed, uint64_t wait_ms)
     sdb_status status = SDB_OK;
     sdb_committed commit;
 
-    if (db->is_memory || db->guest) {
+    if (db->is_memory || db->guest || db_skips_log(db)) {
         sdb__clock_sleep_ns(shorter(wait_ms, POLL_MS) * SDB_MS_NS);
         return SDB_OK;
     }
