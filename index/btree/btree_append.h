@@ -67,6 +67,12 @@ static inline bool btree_append(struct btree_appender *a, struct bytes key, stru
     return true;
 }
 
+/*
+ * True if a put of the key, with a payload of at most `payload_bytes`, would change only the leaf
+ * that tree->last_leaf remembers, and read no other page. No other thread may change the tree.
+ */
+bool sdb__btree_last_leaf_takes(const struct btree *tree, struct bytes key, size_t payload_bytes);
+
 struct btree_entry {
     struct bytes key, value;
 };

@@ -177,8 +177,8 @@ static sdb_status split_with(const struct btree *tree, const struct page *parent
     TRY(sdb__pager_dirty(tree->pager, page));
     TRY(sdb__pager_page_new(tree->pager, right));
     r = node_of(tree, right);
-    sdb__node_init(r, node_level(n), tree->id, right->id, separator,
-                   node_is_last(n) ? NULL : &upper);
+    sdb__node_init_zeroed(r, node_level(n), tree->id, right->id, separator,
+                          node_is_last(n) ? NULL : &upper);
     if (!sdb__node_copy(r, n, at, node_count(n))) {
         ASIDE(sdb__pager_page_free(tree->pager, right));
         return FAIL(SDB_CORRUPT, "page %llu cannot be split: run sdb check",

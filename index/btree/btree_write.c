@@ -18,6 +18,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/prefetch.h"
 #include "engine/base/status.h"
+#include "index/btree/btree_append.h"
 #include "index/btree/btree_inner.h"
 
 enum { EXTENT_PAYLOAD = 16 };
@@ -178,14 +179,42 @@ static bool is_behind_all(const struct btree *tree, const struct page *leaf, str
     return compare_bytes(key.data, key.size, greatest.data, greatest.size) > 0;
 }
 
+/* The remembered leaf, without a latch, and its version. False if it has changed since. */
+static inline bool find_last_leaf(const struct btree *tree, struct page *out_leaf,
+                                  uint64_t *out_version)
+{
+    const uint64_t last = atomic_load_explicit(tree->last_leaf, memory_order_relaxed);
+
+    *out_leaf = (struct page){NULL, last >> VERSION_BITS};
+    *out_version = last & ((1u << VERSION_BITS) - 1);
+    return last != 0 && sdb__pager_version(tree->pager, out_leaf) == *out_version;
+}
+
+bool sdb__btree_last_leaf_takes(const struct btree *tree, struct bytes key, size_t payload_bytes)
+{
+    struct page leaf;
+    uint64_t version;
+
+    if (!tree->last_leaf || !find_last_leaf(tree, &leaf, &version) ||
+        key.size > btree_key_most(sdb__pager_page_size(tree->pager)) ||
+        sdb__pager_latch_shared(tree->pager, leaf.id, &leaf) != SDB_OK)
+        return false;
+    const struct node n = node_of(tree, &leaf);
+    const bool takes =
+        sdb__pager_version(tree->pager, &leaf) == version && is_behind_all(tree, &leaf, key) &&
+        (sdb__node_room(n) >= cell_need(n, key, payload_bytes) || MUTANT(full_last_leaf_takes_key));
+
+    unlatch(tree, &leaf, false);
+    return takes;
+}
+
 /* Latches the leaf remembered, if the key comes behind all its others. */
 static bool latch_last_leaf(const struct btree *tree, struct bytes key, struct page *out_leaf)
 {
-    uint64_t last = atomic_load_explicit(tree->last_leaf, memory_order_relaxed);
-    struct page leaf = {NULL, last >> VERSION_BITS};
-    uint64_t version = last & ((1u << VERSION_BITS) - 1);
+    struct page leaf;
+    uint64_t version;
 
-    if (last == 0 || sdb__pager_version(tree->pager, &leaf) != version ||
+    if (!find_last_leaf(tree, &leaf, &version) ||
         sdb__pager_latch_exclusive(tree->pager, leaf.id, &leaf) != SDB_OK)
         return false;
     /* What it is, is judged again: versions come back in the end. */

@@ -109,6 +109,7 @@
  */
 #include "index/kv/txn/commit.h"
 
+#include "engine/base/clear.h"
 #include "engine/base/clock.h"
 #include "engine/base/inline.h"
 #include "engine/base/invariant.h"
@@ -549,10 +550,13 @@ static sdb_status lock_and_run(struct pipeline *p)
 sdb_status sdb__commit_run(struct commit *c)
 {
     const struct commit_options *options = c->options;
-    struct pipeline p = {.commit = c};
     sdb_db *db = c->db;
-    sdb_status status = admit(&p);
+    struct pipeline p;
+    sdb_status status;
 
+    clear_memory(&p, sizeof p);
+    p.commit = c;
+    status = admit(&p);
     if (status == SDB_OK) {
         if (c->kind->enter) c->kind->enter(c);
         status = lock_and_run(&p);

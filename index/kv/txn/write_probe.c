@@ -8,13 +8,14 @@
  *
  * Costs: a descent through the inner nodes for each operation. The leaves would be read anyway,
  * but those of a commit that exceeds the cache are read twice. The probe is skipped while the whole
- * database is cached.
+ * database is cached, and the descent for a single put that fits at the end of the last leaf.
  */
 #include "index/kv/txn/write_probe.h"
 
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "index/btree/btree_append.h"
 #include "index/btree/btree_buffered.h"
 #include "index/btree/node.h"
 #include "index/kv/lsm/lsm.h"
@@ -103,6 +104,16 @@ static sdb_status probe_edges(void *context, const struct btree *tree)
     return status;
 }
 
+/* Another operation could fill that leaf, or make the tree forget it. */
+static bool is_lone_append(const struct write_probe *probe)
+{
+    const struct kv_op *op = probe->op;
+
+    return probe->writes->count == 1 && !probe->writes->large && op->code == OP_PUT &&
+           sdb__btree_last_leaf_takes(&probe->keyspace->tree, op->key,
+                                      op->value.size + (op->time ? NODE_EXPIRY_HEAD : 0));
+}
+
 static sdb_status probe_op(void *context, const struct kv_op *op)
 {
     struct write_probe *probe = context;
@@ -115,7 +126,7 @@ static sdb_status probe_op(void *context, const struct kv_op *op)
     if (!op_replaces(op->code) && op->code != OP_MERGE) return SDB_OK;
     if (keyspace->lsm && atomic_load(&keyspace->lsm->has_large))
         TRY(probe_key(probe, &keyspace->lsm->large->tree, op->key));
-    return probe_key(probe, &keyspace->tree, op->key);
+    return is_lone_append(probe) ? SDB_OK : probe_key(probe, &keyspace->tree, op->key);
 }
 
 sdb_status sdb__writes_probe(sdb_db *db, const struct write_set *writes)

@@ -27,6 +27,7 @@
 
 #include "engine/base/inline.h"
 #include "engine/base/memory_limit.h"
+#include "engine/base/clear.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/writeset/writeset_inner.h"
@@ -38,9 +39,10 @@ enum { CHUNK_HUGE = 4 * 1024 * 1024, HUGE_SHARE = 16, HUGE_OP_MIN = 4096, OPS_PE
 
 void sdb__writes_init(struct write_set *w, const sdb_allocator *allocator, bool indexed)
 {
-    *w = (struct write_set){.allocator = allocator, .indexed = indexed,
-                            .nodes = {.allocator = allocator}};
-    w->index.list.random = (uint64_t)(uintptr_t)w;
+    clear_memory(w, sizeof *w);
+    w->allocator = w->nodes.allocator = allocator;
+    w->indexed = indexed;
+    atomic_init(&w->index.list.random, (uint64_t)(uintptr_t)w);
 }
 
 void sdb__writes_lend(struct write_set *w, struct write_room *room)

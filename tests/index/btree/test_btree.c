@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "index/btree/btree_append.h"
 #include "tests/index/btree/btree_fixture.h"
 #include "tests/lib/suite.h"
 
@@ -429,6 +430,29 @@ START_TEST(readers_writers_and_checkpoints_share_a_tree)
 }
 END_TEST
 
+START_TEST(a_put_that_the_last_leaf_takes_latches_no_other_page)
+{
+    enum { KEYS = 2000, VALUE_BYTES = 100 };
+    struct pager_stats before, after;
+    unsigned taken = 0;
+    uint8_t room[8];
+    const struct bytes key = {room, sizeof room};
+
+    for (uint64_t i = 0; i < KEYS; i++) {
+        put_u64(room, htobe64(i));
+        const bool takes = sdb__btree_last_leaf_takes(&g.tree, key, VALUE_BYTES);
+
+        sdb__pager_stats(rig.pager, &before);
+        OK(grove_put(&g, key, VALUE_BYTES, false));
+        sdb__pager_stats(rig.pager, &after);
+        if (takes) ck_assert_uint_eq(after.hits + after.misses, before.hits + before.misses + 1);
+        ck_assert(!sdb__btree_last_leaf_takes(&g.tree, key, 0)); /* it is there now */
+        taken += takes;
+    }
+    ck_assert_uint_gt(taken, KEYS * 9 / 10);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("btree");
@@ -441,6 +465,7 @@ int main(void)
     tcase_add_test(tcase, a_change_that_was_refused_memory_has_not_happened);
     tcase_add_test(tcase, ending_a_tree_can_go_on_after_refusals);
     tcase_add_loop_test(tcase, a_change_whose_io_failed_has_not_happened, 0, 3);
+    tcase_add_test(tcase, a_put_that_the_last_leaf_takes_latches_no_other_page);
     tcase_add_test(tcase, readers_and_writers_share_a_tree);
     tcase_add_test(tcase, readers_writers_and_checkpoints_share_a_tree);
     suite_add_tcase(suite, tcase);
