@@ -72,9 +72,12 @@ static sdb_status begin_unlogged_locked(sdb_db *db)
     assert(!db->host && !db->archive && !db->log_id);
     if (atomic_load(&db->is_unlogged)) return SDB_OK;
     TRY(db_may_commit(db));
-    sdb_status status = MUTANT(unlogged_backup_keeps_mark) ? SDB_OK
-                                                           : sdb__history_begin_pending(db);
+    /* After a torn superblock, an open would replay an old log that a power failure restored. */
+    sdb_status status =
+        MUTANT(old_log_outlives_unlogged) ? SDB_OK : sdb__io_parent_sync(db->io, db->real_path);
 
+    if (status == SDB_OK && !MUTANT(unlogged_backup_keeps_mark))
+        status = sdb__history_begin_pending(db);
     if (status == SDB_OK && !MUTANT(unlogged_file_stays_erased))
         status = sdb__pager_announce_log(db->pager, 0, db->lsn);
     if (status != SDB_OK) return status == SDB_IO ? sdb__db_kill(db, status) : status;

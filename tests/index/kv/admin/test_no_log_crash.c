@@ -338,6 +338,24 @@ START_TEST(either_superblock_has_the_synced_commits)
 }
 END_TEST
 
+/* A close does not sync the removal of its log. */
+START_TEST(a_removed_log_does_not_return_after_unlogged_commits)
+{
+    const sdb_options logged = kv_options(4096), unlogged = unlogged_options();
+    struct io *copy;
+
+    store = store_of(kv_reopen(io, &logged, store.db));
+    OK(commit(&store, 1, SDB_DURABILITY_FULL));
+    store = store_of(kv_reopen(io, &unlogged, store.db));
+    commit_range(&store, 2, 1000);
+    OK(sdb_sync(store.db));
+    OK(sdb__sim_clone(io, 0, &copy));
+    OK(sdb__sim_flip(copy, KV_PATH, 50, 1));
+    ck_assert_uint_eq(verify_and_continue(copy), 1000);
+    sdb__io_free(copy);
+}
+END_TEST
+
 START_TEST(a_full_disk_refuses_commits_and_loses_none)
 {
     const struct sim_faults full = {.full = 65536}, none = {0};
@@ -398,6 +416,7 @@ int main(void)
     tcase_add_loop_test(rules, a_bulk_load_is_durable_after_a_sync, 0, 2);
     tcase_add_test(rules, the_log_of_an_earlier_handle_is_recovered);
     tcase_add_loop_test(rules, either_superblock_has_the_synced_commits, 0, 2);
+    tcase_add_test(rules, a_removed_log_does_not_return_after_unlogged_commits);
     tcase_add_test(rules, a_full_disk_refuses_commits_and_loses_none);
     tcase_add_test(rules, a_full_commit_that_cannot_be_stored_ends_the_handle);
     tcase_add_test(rules, a_close_that_fails_once_still_stores_the_commits);
