@@ -8,23 +8,25 @@
 #include <string.h>
 #include <time.h>
 
-void bench_db_bench_head(const bench_config *config)
+void bench_db_bench_head(const bench_config *config, bool compresses_values)
 {
     const bench_generator *data = &config->generator;
     static const char *const codecs[] = {"NoCompression", "ZSTD", "LZ4"};
     const time_t now = time(NULL);
     struct tm calendar;
-    char date[64] = "?";
+    char date[64] = "?", stored[64] = "stored uncompressed";
 
     if (localtime_r(&now, &calendar))
         (void)strftime(date, sizeof date, "%a %b %d %H:%M:%S %Y", &calendar);
+    if (compresses_values)
+        (void)snprintf(stored, sizeof stored, "compressible to %zu bytes",
+                       data->value_size * (data->random_percent ? data->random_percent : 50) / 100);
     printf("Keys:       %zu bytes each\n"
-           "Values:     %zu bytes each (%zu bytes after compression)\n"
+           "Values:     %zu bytes each (%s)\n"
            "Entries:    %" PRIu64 "\n"
            "RawSize:    %.1f MB (estimated)\n"
            "Compression: %s\n",
-           data->key_size, data->value_size,
-           data->value_size * (data->random_percent ? data->random_percent : 50) / 100, data->count,
+           data->key_size, data->value_size, stored, data->count,
            (double)(data->count * (data->key_size + data->value_size)) / 1048576,
            codecs[config->codec]);
     if (!config->is_legacy) printf("Date:       %s\nSeed:       %" PRIu64 "\n", date, config->seed);
@@ -58,6 +60,7 @@ static void print_histograms(const bench_workload *workload, const bench_result 
 
     if (workload->kind == BENCH_KIND_WRITE)
         name = workload->remove ? "delete" : workload->merges ? "merge" : "write";
+    if (workload->heads) name = "scan";
     if (workload->kind == BENCH_KIND_COMPACT || workload->kind == BENCH_KIND_TRANSACTION)
         name = "op";
     if (workload->kind != BENCH_KIND_MIX) print_histogram(&result->latency, name);
@@ -77,7 +80,8 @@ static bool count_entries(const bench_config *config, const bench_workload *work
         return config->nexts > 0;
     }
     if (workload->kind == BENCH_KIND_MIX) return workload->mix.modify == 100;
-    return !workload->missing && !workload->remove && workload->kind != BENCH_KIND_COMPACT;
+    return !workload->missing && !workload->remove && !workload->heads &&
+           workload->kind != BENCH_KIND_COMPACT;
 }
 
 void bench_db_bench_result(const bench_config *config, const bench_result *result,

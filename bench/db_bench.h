@@ -5,7 +5,7 @@
 
 #include "bench/workload.h"
 
-void bench_db_bench_head(const bench_config *config);
+void bench_db_bench_head(const bench_config *config, bool compresses_values);
 void bench_db_bench_result(const bench_config *config, const bench_result *result,
                            bool with_histogram);
 

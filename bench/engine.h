@@ -68,10 +68,20 @@ typedef struct bench_setup {
     bench_codec codec; /* only for engines that can compress */
     uint64_t write_buffer_bytes; /* 0: the engine's default */
     const uint64_t *bloom_bits;  /* NULL: the engine's default */
-    bool disable_wal;
+    bool disable_wal;            /* never with durable commits */
+    bool mmap_read;              /* never with `direct` */
+    bool equal_memory;           /* cache_bytes also covers memtables, indexes and filters */
+    bool writes;                 /* a workload of the run fills memtables */
     bool transactions;           /* transaction_begin will be called */
     const char *rocksdb_options; /* or NULL */
 } bench_setup;
+
+/* The memory of a peer whose memtables, of which there are up to two, are not in its cache. */
+typedef struct bench_memory {
+    uint64_t cache_bytes, memtable_bytes;
+} bench_memory;
+
+bench_memory bench_memory_divide(const bench_setup *setup);
 
 enum { BENCH_COUNTERS_MAX = 24 };
 
@@ -113,6 +123,7 @@ typedef struct bench_engine {
     const char *tunables; /* the tuning flags that it obeys */
     bool can_direct;      /* it heeds bench_setup.direct */
     bool can_compress;    /* it heeds bench_setup.codec */
+    size_t compressed_entry_max; /* the value of a larger entry is stored raw; 0: no limit */
     const bench_queue_calls *queue; /* NULL: its reads come one after the other */
 
     /* The library's version, as text. */

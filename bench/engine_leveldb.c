@@ -5,7 +5,7 @@
  * Idea: LevelDB through its C interface: one write batch a session that is cleared and filled
  * again, an iterator for each scan. Its C reads copy the value into memory that the caller frees.
  *
- * There is no call that flushes the memtable; it is at most 64 MiB, and its log is on disk.
+ * There is no call that flushes the memtable; its log is on disk.
  *
  * Source: leveldb/c.h 1.23; doc/index.md, "Filters", "Cache". The memtable is RocksDB's size
  * instead of 4 MiB, so that the two merge alike.
@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { FILTER_BITS = 10, MEMTABLE_BYTES = 64 << 20 };
+enum { FILTER_BITS = 10 };
 enum { OPEN_FILES = 10000 }; /* it wants one for each 2 MB that are read; 1000 by itself */
 
 struct bench_db {
@@ -64,18 +64,19 @@ static void db_free(bench_db *db)
 
 static bench_answer db_open(const bench_setup *setup, bench_db **out_db)
 {
+    const bench_memory memory = bench_memory_divide(setup);
     bench_db *db = calloc(1, sizeof *db);
     char *error = NULL;
 
     if (db == NULL) return bench_fail("out of memory");
-    db->cache = leveldb_cache_create_lru((size_t)setup->cache_bytes);
+    db->cache = leveldb_cache_create_lru((size_t)memory.cache_bytes);
     db->filter = leveldb_filterpolicy_create_bloom(FILTER_BITS);
     db->options = leveldb_options_create();
     leveldb_options_set_create_if_missing(db->options, 1);
     leveldb_options_set_compression(db->options, leveldb_no_compression);
     leveldb_options_set_cache(db->options, db->cache);
     leveldb_options_set_filter_policy(db->options, db->filter);
-    leveldb_options_set_write_buffer_size(db->options, MEMTABLE_BYTES);
+    leveldb_options_set_write_buffer_size(db->options, (size_t)memory.memtable_bytes);
     leveldb_options_set_max_open_files(db->options, OPEN_FILES);
     db->write_options = leveldb_writeoptions_create();
     leveldb_writeoptions_set_sync(db->write_options, setup->durability == BENCH_DURABILITY_FULL);
@@ -238,7 +239,9 @@ extern const bench_engine bench_engine_leveldb;
 const bench_engine bench_engine_leveldb = {
     .name = "leveldb",
     .files = "[0-9]*.log [0-9]*.ldb CURRENT LOCK LOG LOG.old MANIFEST-*",
-    .settings = "no compression, block cache --cache_mb, bloom filter of 10 bits, memtable 64 MiB, "
+    .tunables = "write_buffer_size",
+    .settings = "no compression, block cache --cache_mb, bloom filter of 10 bits, memtable 64 MiB "
+                "by default (--equal_memory: two of a sixth each, taken from the cache), "
                 "10000 open files, log on, sync in fillsync only; tables are mapped, also with "
                 "--direct, so that the cache does not bound them, and reads verify no checksums",
     .version = version,

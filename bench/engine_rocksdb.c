@@ -17,7 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { FILTER_BITS = 10, BACKGROUND_JOBS = 2, MEMTABLE_BYTES = 64 << 20 };
+enum { FILTER_BITS = 10, BACKGROUND_JOBS = 2, POLL_US = 10000 };
 
 struct bench_db {
     rocksdb_optimistictransactiondb_t *transactional; /* owns `db`, unless it is NULL */
@@ -93,6 +93,10 @@ static void apply_options(bench_db *db, const char *text, char **error)
 static void open_configured(bench_db *db, const bench_setup *setup, char **error)
 {
     apply_options(db, "merge_operator=put", error);
+    /* Pinned blocks count in the cache's size, but need no lookup. */
+    if (!*error && setup->equal_memory)
+        apply_options(db, "block_based_table_factory={cache_index_and_filter_blocks=true;"
+                          "metadata_cache_options={unpartitioned_pinning=kAll;}}", error);
     if (!*error && setup->rocksdb_options) apply_options(db, setup->rocksdb_options, error);
     if (*error) return;
     if (!setup->transactions) {
@@ -106,6 +110,7 @@ static void open_configured(bench_db *db, const bench_setup *setup, char **error
 static bench_answer db_open(const bench_setup *setup, bench_db **out_db)
 {
     rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
+    const bench_memory memory = bench_memory_divide(setup);
     bench_db *db = calloc(1, sizeof *db);
     char *error = NULL;
 
@@ -113,7 +118,7 @@ static bench_answer db_open(const bench_setup *setup, bench_db **out_db)
         rocksdb_block_based_options_destroy(table);
         return bench_fail("out of memory");
     }
-    db->cache = rocksdb_cache_create_lru((size_t)setup->cache_bytes);
+    db->cache = rocksdb_cache_create_lru((size_t)memory.cache_bytes);
     rocksdb_block_based_options_set_block_cache(table, db->cache);
     rocksdb_block_based_options_set_filter_policy(
         table, rocksdb_filterpolicy_create_bloom_full(setup->bloom_bits ? (double)*setup->bloom_bits
@@ -130,8 +135,8 @@ static bench_answer db_open(const bench_setup *setup, bench_db **out_db)
     }
     rocksdb_options_set_block_based_table_factory(db->options, table);
     rocksdb_options_set_level_compaction_dynamic_level_bytes(db->options, 1);
-    rocksdb_options_set_write_buffer_size(
-        db->options, setup->write_buffer_bytes ? setup->write_buffer_bytes : MEMTABLE_BYTES);
+    rocksdb_options_set_write_buffer_size(db->options, (size_t)memory.memtable_bytes);
+    rocksdb_options_set_allow_mmap_reads(db->options, setup->mmap_read);
     rocksdb_options_set_max_background_jobs(db->options, BACKGROUND_JOBS);
     rocksdb_block_based_options_destroy(table);
     db->write_options = rocksdb_writeoptions_create();
@@ -153,6 +158,20 @@ static bench_answer db_close(bench_db *db)
     return BENCH_OK;
 }
 
+/* The next compaction starts just after one ends, so two polls in a row must find none. */
+static bench_answer wait_for_compactions(bench_db *db)
+{
+    for (unsigned idle = 0; idle < 2;) {
+        uint64_t running;
+
+        (void)usleep(POLL_US);
+        if (rocksdb_property_int(db->db, "rocksdb.num-running-compactions", &running) != 0)
+            return bench_fail("RocksDB does not report its running compactions");
+        idle = running ? 0 : idle + 1;
+    }
+    return BENCH_OK;
+}
+
 static bench_answer settle(bench_db *db)
 {
     rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
@@ -161,7 +180,7 @@ static bench_answer settle(bench_db *db)
     rocksdb_flushoptions_set_wait(options, 1);
     rocksdb_flush(db->db, options, &error);
     rocksdb_flushoptions_destroy(options);
-    return error == NULL ? BENCH_OK : failed("rocksdb_flush", error);
+    return error == NULL ? wait_for_compactions(db) : failed("rocksdb_flush", error);
 }
 
 static bench_answer compact(bench_db *db)
@@ -357,10 +376,11 @@ const bench_engine bench_engine_rocksdb = {
     .name = "rocksdb",
     .files = "[0-9]*.log [0-9]*.sst CURRENT IDENTITY LOCK LOG LOG.old.* MANIFEST-* OPTIONS-*",
     .settings =
-        "no compression (zstd if asked), block cache --cache_mb, bloom filter of 10 bits, "
-        "dynamic level sizes, memtable 64 MiB, 2 background jobs, WAL on, sync in fillsync only; "
-        "reads are pinned; --direct: use_direct_reads, and for flush and compaction",
-    .tunables = "write_buffer_size bloom_bits disable_wal rocksdb_options",
+        "unless a flag changes it: no compression, block cache --cache_mb, bloom filter of 10 "
+        "bits, dynamic level sizes, memtable 64 MiB, 2 background jobs, WAL on, sync in fillsync "
+        "only; reads are pinned; --direct: use_direct_reads, and for flush and compaction; "
+        "--equal_memory: two memtables of a sixth each, indexes and filters come out of the cache",
+    .tunables = "write_buffer_size bloom_bits disable_wal mmap_read rocksdb_options",
     .can_direct = true,
     .can_compress = true,
     .version = version,

@@ -16,7 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PATH_SIZE = 4096 };
+enum { PATH_SIZE = 4096, MAP_FACTOR = 8 };
+enum { LEAF_ENTRY_MAX = 8192 / 4 }; /* of a key and a value; sdb compresses only pages */
 
 struct bench_db {
     sdb_db *db;
@@ -98,6 +99,15 @@ static sdb_status keep_operand(void *context, const sdb_slice *old_value, const 
 
 static const sdb_merge_operator put_operator = {.number = SDB_MERGE_USER, .merge = keep_operand};
 
+/* Room for the file to grow, as LMDB's map has, within 1 TiB of address space. */
+static uint64_t map_bytes(const bench_setup *setup)
+{
+    const uint64_t gib = UINT64_C(1) << 30, limit = 1024 * gib;
+
+    return setup->data_bytes < (limit - gib) / MAP_FACTOR ? setup->data_bytes * MAP_FACTOR + gib
+                                                          : limit;
+}
+
 static bench_answer open_as(const bench_setup *setup, sdb_engine engine, bench_db **out_db)
 {
     static const sdb_durability levels[] = {
@@ -122,6 +132,8 @@ static bench_answer open_as(const bench_setup *setup, sdb_engine engine, bench_d
     options.merge_operators = &put_operator;
     options.merge_operator_count = 1;
     options.direct_io = setup->direct;
+    if (setup->mmap_read) options.mmap_bytes = map_bytes(setup);
+    if (setup->disable_wal) options.flags |= SDB_OPEN_NO_LOG;
     options.durability = levels[setup->durability];
     db->value_size = setup->value_size;
     status = sdb_open(path, &options, &db->db);
@@ -431,15 +443,17 @@ static void cursor_close(bench_session *session)
 }
 
 #define SETTINGS                                                                                   \
-    "no compression (zstd if asked), cache --cache_mb, pages of 8 KiB, checkpoint every 256 MiB "  \
-    "of log; durability NONE, fillsync: FULL; batches are SDB_TXN_BATCH, lone puts a batch of "    \
-    "their own, lone reads sdb_get_copy, snapshots and cursors SDB_TXN_READ; --inflight by "       \
-    "sdb_get_queue; --direct: direct_io"
+    "unless a flag changes it: no compression, cache --cache_mb, pages of 8 KiB, checkpoint "      \
+    "every 256 MiB of log; durability NONE, fillsync: FULL; batches are SDB_TXN_BATCH, lone puts " \
+    "a batch of their own, lone reads sdb_get_copy, snapshots and cursors SDB_TXN_READ; "          \
+    "--inflight by sdb_get_queue; --direct: direct_io; --mmap_read: mmap_bytes; --disable_wal: "   \
+    "SDB_OPEN_NO_LOG"
 
 /* What both engines are, but for their name and what they make. */
 #define CALLS                                                                                      \
     .can_direct = true, .can_compress = true, .queue = &queue_calls, .version = version,           \
     .level = level_size, .transaction_begin = transaction_begin,                                   \
+    .compressed_entry_max = LEAF_ENTRY_MAX,                                                        \
     .files = "bench.sdb bench.sdb-wal bench.sdb-new", .counters = counters, .merge = merge,        \
     .close = db_close, .checkpoint = settle, .session_open = session_open,                         \
     .session_close = session_close, .write_begin = write_begin, .write_commit = write_commit,      \
@@ -449,9 +463,10 @@ static void cursor_close(bench_session *session)
 extern const bench_engine bench_engine_sdb;
 const bench_engine bench_engine_sdb = {
     .name = "sdb", .settings = SETTINGS, .open = db_open, .settle = settle, .compact = vacuum,
-    CALLS};
+    .tunables = "cache_policy disable_wal mmap_read", CALLS};
 
 extern const bench_engine bench_engine_sdb_lsm;
 const bench_engine bench_engine_sdb_lsm = {
     .name = "sdb-lsm", .settings = "SDB_ENGINE_LSM, else as sdb: " SETTINGS, .open = lsm_open,
-    .settle = lsm_settle, .compact = lsm_compact, .tunables = "write_buffer_size", CALLS};
+    .settle = lsm_settle, .compact = lsm_compact,
+    .tunables = "cache_policy disable_wal mmap_read write_buffer_size", CALLS};

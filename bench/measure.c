@@ -89,7 +89,7 @@ void bench_sleep_ms(unsigned ms)
     nanosleep(&t, NULL);
 }
 
-void bench_measure_quiet(unsigned limit_ms)
+uint64_t bench_measure_quiet(unsigned limit_ms)
 {
     unsigned quiet = 0;
 
@@ -101,6 +101,7 @@ void bench_measure_quiet(unsigned limit_ms)
         used = bench_clock(CLOCK_PROCESS_CPUTIME_ID) - before;
         quiet = used < QUIET_STEP_MS * 100000u ? quiet + 1 : 0;
     }
+    return (uint64_t)quiet * QUIET_STEP_MS * 1000000;
 }
 
 static int remove_one(const char *path, const struct stat *info, int kind, struct FTW *where)

@@ -56,9 +56,10 @@ void bench_measure_sync(const char *directory);
 
 /*
  * Waits until this process uses less than a tenth of a CPU, or limit_ms have gone: whatever an
- * engine does in the background then belongs to the workload that caused it.
+ * engine does in the background then belongs to the workload that caused it. Returns the
+ * nanoseconds for which it watched a process that was already quiet.
  */
-void bench_measure_quiet(unsigned limit_ms);
+uint64_t bench_measure_quiet(unsigned limit_ms);
 
 /* Sorts the values, of which there is at least one, and returns the middle one. */
 double bench_median(double *values, size_t count);

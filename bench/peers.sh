@@ -10,7 +10,7 @@
 # By environment:
 #   NUM       entries (40000)               RUNS      runs, of which medians are taken (1)
 #   ENGINES   "sdb,lmdb,…" (all built)      OUT       folder for the results (./bench-peers.dir)
-#   CACHE_MB  each engine's cache (1024)    DB        folder for the databases (OUT/db)
+#   CACHE_MB  cache and memtables (1024)    DB        folder for the databases (OUT/db)
 #   GOAL_NUM  goals are judged only with at least this many entries (5000000)
 #   ENGINE    lsm: compare LSM trees. NUM is then 200000 and GOAL_NUM 20000000. CACHE_MB is 256 at
 #             20000000 entries and shrinks with NUM, down to 8.
@@ -53,6 +53,7 @@ db=${DB:-$out/db}
 results=$out/results.txt
 failed=0
 interrupted=0
+equal_memory=--equal_memory
 
 least()
 {
@@ -125,9 +126,10 @@ measure()
     echo "run $run of $runs, $label: $engine"
     before=$(wc -l <"$results")
     # One seed lets medians.awk compare checksums. Each process has a new database.
+    # shellcheck disable=SC2086 # the flag may be empty
     timeout -s INT -k 10 "$patience" \
-        "$bench" --num="$num" --db="$db" --cache_mb="$cache_mb" --label="$label" --seed=1 "$@" \
-        </dev/null >>"$results" 2>"$out/stderr"
+        "$bench" --num="$num" --db="$db" --cache_mb="$cache_mb" --label="$label" --seed=1 \
+        $equal_memory "$@" </dev/null >>"$results" 2>"$out/stderr"
     status=$?
     [ "$interrupted" -eq 0 ] || return
     tail -n +$((before + 1)) "$results" | grep -E '^(engine|failure)='
@@ -146,9 +148,10 @@ measure()
 measure_previous()
 {
     current_bench=$bench current_results=$results
-    bench=$PREVIOUS results=$out/previous.txt
+    # An older sdb_bench lacks the flag, which does not affect sdb.
+    bench=$PREVIOUS results=$out/previous.txt equal_memory=
     measure "$@"
-    bench=$current_bench results=$current_results
+    bench=$current_bench results=$current_results equal_memory=--equal_memory
 }
 
 compare_previous()

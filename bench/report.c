@@ -168,17 +168,22 @@ void bench_report_result(const bench_report *report, const char *engine, unsigne
                  "\"disk_bytes\":%" PRIu64 ",\"written_bytes\":%" PRIu64
                  ",\"checksum\":\"%s\",\"batch\":%" PRIu64 ",\"operations\":%" PRIu64
                  ",\"run\":%u,\"inflight\":%u,\"io\":\"%s\",\"read_bytes\":%" PRIu64
-                 ",\"least_per_sec\":%" PRIu64 ",\"cache_mb\":%" PRIu64 ",\"label\":\"%s\"}\n"
+                 ",\"least_per_sec\":%" PRIu64 ",\"cache_mb\":%" PRIu64
+                 ",\"seconds\":%.6f,\"pending_seconds\":%.6f,\"cpu_seconds\":%.6f"
+                 ",\"caller_cpu_seconds\":%.6f,\"label\":\"%s\"}\n"
                : "engine=%s workload=%s threads=%u num=%" PRIu64
                  " ops_per_sec=%.0f p50_us=%.3f p99_us=%.3f p999_us=%.3f max_us=%.3f"
                  " cpu_us_per_op=%.3f disk_bytes=%" PRIu64
                  " written_bytes=%" PRIu64 " checksum=%s batch=%" PRIu64 " operations=%" PRIu64
                  " run=%u inflight=%u io=%s read_bytes=%" PRIu64 " least_per_sec=%" PRIu64
-                 " cache_mb=%" PRIu64 " label=%s\n",
+                 " cache_mb=%" PRIu64 " seconds=%.6f pending_seconds=%.6f cpu_seconds=%.6f"
+                 " caller_cpu_seconds=%.6f label=%s\n",
            engine, result->workload, result->threads, config->generator.count, rate, p50, p99,
            p999, most, cpu, result->disk_bytes, result->written_bytes, checksum, result->batch,
            result->operations, run, result->inflight, result->io, result->read_bytes,
-           result->least_per_sec, config->cache_bytes >> 20, config->label);
+           result->least_per_sec, config->cache_bytes >> 20, (double)result->wall_ns / 1e9,
+           (double)result->pending_ns / 1e9, (double)result->cpu_ns / 1e9,
+           (double)result->caller_cpu_ns / 1e9, config->label);
     fflush(stdout);
 }
 

@@ -114,7 +114,10 @@ static bench_answer stage_open(bench_stage *stage, bench_durability durability, 
         .rocksdb_options = config->rocksdb_options,
         .write_buffer_bytes = config->write_buffer_bytes,
         .bloom_bits = config->bloom_bits,
-        .disable_wal = config->disable_wal,
+        .disable_wal = config->disable_wal && durability == BENCH_DURABILITY_NONE,
+        .mmap_read = config->mmap_read && !config->direct && !direct,
+        .equal_memory = config->equal_memory,
+        .writes = config->has_writes,
     };
 
     if (config->codec != BENCH_CODEC_NONE && !stage->engine->can_compress)
@@ -162,11 +165,14 @@ void bench_stage_order(bench_stage *stage, bool ascending, bench_order *out_orde
 
 bench_answer bench_stage_settle(bench_stage *stage, uint64_t *out_disk_bytes)
 {
+    uint64_t start_ns = bench_now_ns();
+
     if (stage->engine->settle(stage->db) != BENCH_OK) return BENCH_FAILED;
-    bench_measure_quiet(QUIET_MS);
+    start_ns += bench_measure_quiet(QUIET_MS);
     if (bench_stage_count_end(stage) != BENCH_OK) return BENCH_FAILED;
     if (stage_close(stage) != BENCH_OK) return BENCH_FAILED;
     bench_measure_sync(stage->directory);
+    stage->settle_ns = bench_now_ns() - start_ns;
     *out_disk_bytes = bench_measure_disk(stage->directory);
     return BENCH_OK;
 }

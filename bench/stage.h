@@ -43,6 +43,7 @@ typedef struct bench_config {
     uint64_t batch; /* changes in a commit, reads in a snapshot */
     uint64_t writes;     /* of a write workload, over all threads; 0: one for each entry */
     uint64_t duration_s; /* of a random workload, in place of its count; 0: none */
+    uint64_t write_limit_s; /* ends a random write workload before its count; 0: none */
     uint64_t progress_s; /* between progress lines; 0: none */
     uint64_t write_buffer_bytes;
     const uint64_t *bloom_bits;
@@ -61,7 +62,8 @@ typedef struct bench_config {
     bool reopens;       /* the engine's cache is emptied after a verification */
     bool is_legacy;     /* the behavior status_and_bench of docs/upgrading.md */
     const bench_host *host; /* or NULL */
-    bool disable_wal;
+    bool disable_wal, mmap_read, equal_memory;
+    bool has_writes; /* some workload writes */
     bool progress_bar;
     bool in_place;     /* a workload runs on what the last one left, wherever it can */
     bool use_existing; /* the database is never emptied */
@@ -86,6 +88,9 @@ typedef struct bench_stage {
     uint64_t position; /* of the next workload in the run: each draws other keys */
     uint64_t counted_ns, count_start_ns; /* the time that `totals` covers; that of `before` */
     struct bench_pagecache *keeper; /* borrowed while a workload runs that it bounds; or NULL */
+    bool compacts_next;    /* the next workload is a compaction, which takes over pending work */
+    bool is_unsettled;     /* the last workload left its pending work and verification to it */
+    uint64_t settle_ns;    /* that the last bench_stage_settle had to wait */
     bool verifies_direct;  /* verification leaves the kernel's cache as it was */
     int manifest;          /* its descriptor while the directory is claimed, or -1 */
     bench_counters totals; /* of the measured workloads */

@@ -23,6 +23,7 @@
 #include "bench/inflight.h"
 #include "bench/measure.h"
 #include "bench/mix.h"
+#include "bench/work/head_scan.h"
 #include "bench/work/live_read.h"
 #include "bench/work/pace.h"
 #include "bench/work/transaction.h"
@@ -339,7 +340,8 @@ static bench_answer loop(bench_worker *worker)
     case BENCH_KIND_GET:
         return bench_worker_inflight(worker->job) > 1 ? bench_worker_queue(worker)
                                                       : loop_get(worker);
-    case BENCH_KIND_SCAN: return loop_scan(worker);
+    case BENCH_KIND_SCAN:
+        return worker->job->workload->heads ? bench_worker_scan_heads(worker) : loop_scan(worker);
     case BENCH_KIND_SEEK: return loop_seek(worker);
     case BENCH_KIND_COMPACT: return compact(worker);
     case BENCH_KIND_TRANSACTION: return bench_worker_transact(worker);

@@ -19,7 +19,7 @@ typedef struct bench_job {
     uint64_t generation;     /* that the changes write; the first of them in a MIXED job */
     uint64_t batch;          /* WRITE: changes in a commit */
     bench_generator draws;   /* the data set, with a seed of this job for choosing keys */
-    uint64_t scan_digest;    /* MIXED: of a full scan */
+    uint64_t scan_digest;    /* MIXED, and SCAN of heads: of a full scan */
     uint64_t start_ns;
     atomic_ullong read_due_ns, write_due_ns; /* the schedules of the rate limits, from start_ns */
     bench_mix mix;           /* MIX */

@@ -11,6 +11,8 @@
  *   I2  The checksum of a read is compared with the generator's before anybody sees it.
  *   I3  Nothing of preparing, settling or verifying is in the measured time. CPU, bytes written and
  *       bytes on disk are taken after settling, so that what was deferred counts.
+ *   I4  A compaction that directly follows a change starts at once. It takes over the settling and
+ *       the verification, which would otherwise do its work before its clock starts.
  *
  * Source: LevelDB's db_bench for the names; where ours differ, README.md says how.
  * Not here: the loops (worker.c).
@@ -20,6 +22,7 @@
 #include "bench/driver/supervisor.h"
 #include "bench/measure.h"
 #include "bench/mix.h"
+#include "bench/work/head_scan.h"
 #include "bench/work/transaction.h"
 #include "bench/worker.h"
 
@@ -90,6 +93,10 @@ const bench_workload bench_workloads[] = {
      .text = "read all entries in key order, in one thread",
      .kind = BENCH_KIND_SCAN,
      .whole = true},
+    {.name = "readheads",
+     .text = "read 8 bytes of every value in key order, in each thread; repeats for --duration",
+     .kind = BENCH_KIND_SCAN,
+     .heads = true},
     {.name = "readreverse",
      .text = "read --reads entries in reverse key order, in each thread",
      .kind = BENCH_KIND_SCAN,
@@ -204,7 +211,16 @@ const bench_workload *bench_workload_find(const char *name, size_t length)
 bool bench_workload_is_timed(const bench_workload *workload, const bench_config *config)
 {
     return config->duration_s > 0 && !workload->ascending && !workload->lasts &&
-           workload->kind != BENCH_KIND_SCAN && workload->kind != BENCH_KIND_COMPACT;
+           (workload->kind != BENCH_KIND_SCAN || workload->heads) &&
+           workload->kind != BENCH_KIND_COMPACT;
+}
+
+bool bench_workload_writes(const bench_workload *workload)
+{
+    const bench_kind kind = workload->kind;
+
+    return kind == BENCH_KIND_WRITE || kind == BENCH_KIND_COMPACT || kind == BENCH_KIND_MIX ||
+           kind == BENCH_KIND_TRANSACTION || (kind == BENCH_KIND_MIXED && !workload->scans);
 }
 
 bool bench_workload_needs_fill(const bench_stage *stage, const bench_workload *workload)
@@ -238,7 +254,8 @@ static bench_answer precondition(bench_stage *stage, const bench_workload *workl
     if (config->existing_keys && bench_content_size(&stage->content) == 0 &&
         (kind == BENCH_KIND_GET || kind == BENCH_KIND_SEEK || kind == BENCH_KIND_MIXED))
         return bench_fail("--use_existing_keys needs a database that is not empty");
-    return config->direct ? bench_stage_cold(stage) : BENCH_OK;
+    assert(!stage->is_unsettled || kind == BENCH_KIND_COMPACT);
+    return config->direct && !stage->is_unsettled ? bench_stage_cold(stage) : BENCH_OK;
 }
 
 static uint64_t operations_of(const bench_stage *stage, const bench_workload *workload)
@@ -252,7 +269,7 @@ static uint64_t operations_of(const bench_stage *stage, const bench_workload *wo
         return config->writes ? config->writes : workload->sync ? config->syncs : total;
     if (workload->kind == BENCH_KIND_COMPACT) return 1;
     if (workload->kind == BENCH_KIND_SCAN)
-        return workload->whole || config->reads > size ? size : config->reads;
+        return workload->whole || workload->heads || config->reads > size ? size : config->reads;
     if (workload->kind == BENCH_KIND_TRANSACTION) return updates;
     if (workload->kind != BENCH_KIND_MIX || workload->graph) return config->reads;
     if (workload->mix.insert > 0 || !config->in_place)
@@ -276,7 +293,10 @@ static void job_init(bench_job *job, bench_stage *stage, const bench_workload *w
     atomic_init(&job->newest, job->generation);
     bench_stage_order(stage, workload->ascending, &job->order);
     job->operations = operations_of(stage, workload);
-    if (bench_workload_is_timed(workload, config)) job->duration_s = config->duration_s;
+    if (bench_workload_is_timed(workload, config))
+        job->duration_s = config->duration_s;
+    else if (workload->kind == BENCH_KIND_WRITE && !workload->ascending && !workload->lasts)
+        job->duration_s = config->write_limit_s;
     if (workload->scans)
         job->scan_digest = bench_stage_digest(stage, 0, bench_content_size(&stage->content));
     if (workload->kind != BENCH_KIND_MIX) return;
@@ -295,7 +315,8 @@ static void job_init(bench_job *job, bench_stage *stage, const bench_workload *w
 static void job_deal(bench_job *job, bench_worker *workers, unsigned readers, unsigned count)
 {
     uint64_t total = job->stage->config->generator.count;
-    uint64_t operations = job->duration_s && !job->mix.insert ? UINT64_C(1) << 53 : job->operations;
+    bool is_endless = bench_workload_is_timed(job->workload, job->stage->config);
+    uint64_t operations = is_endless && !job->mix.insert ? UINT64_C(1) << 53 : job->operations;
     /* Writers share out the keys, so that the last value of each key is known. */
     uint64_t span =
         job->workload->kind == BENCH_KIND_WRITE && operations > total ? total : operations;
@@ -347,6 +368,7 @@ static void collect(bench_result *result, const bench_job *job, const bench_work
         }
     }
     result->wall_ns = end_ns - start_ns;
+    result->caller_cpu_ns = result->cpu_ns;
 }
 
 /*
@@ -372,6 +394,8 @@ static void collect_beside(bench_result results[BENCH_SIDES_MAX], const bench_wo
     between->cpu_ns = between->operations == 0 ? 0
                                                : cpu_ns * between->operations /
                                                      (between->operations + during->operations);
+    between->caller_cpu_ns = between->cpu_ns;
+    during->caller_cpu_ns = cpu_ns - between->cpu_ns;
 }
 
 /* Records `written` changes that cycled through the positions from…to-1 of the job's order. */
@@ -474,17 +498,18 @@ static bench_answer finish(bench_job *job, const bench_worker *workers, bench_re
     bench_result *last = &results[sides - 1];
     bool scans = job->workload->scans;
     bool checkpoints = job->workload->checkpoints;
-    bool changes = job->workload->kind == BENCH_KIND_WRITE ||
-                   job->workload->kind == BENCH_KIND_COMPACT ||
-                   job->workload->kind == BENCH_KIND_TRANSACTION ||
-                   job->workload->kind == BENCH_KIND_MIX || (sides > 1 && !scans);
+    bool changes = bench_workload_writes(job->workload);
     uint64_t disk_bytes;
     uint64_t digest;
 
-    if (changes) {
-        if (content_change(job, workers, results[0].threads) != BENCH_OK) return BENCH_FAILED;
+    stage->is_unsettled =
+        changes && stage->compacts_next && job->workload->kind != BENCH_KIND_COMPACT;
+    if (changes && content_change(job, workers, results[0].threads) != BENCH_OK)
+        return BENCH_FAILED;
+    if (changes && !stage->is_unsettled) {
         if (bench_stage_settle(stage, &disk_bytes) != BENCH_OK) return BENCH_FAILED;
         end = bench_measure_point();
+        last->pending_ns = stage->settle_ns;
     } else {
         if (bench_stage_count_end(stage) != BENCH_OK) return BENCH_FAILED;
         disk_bytes = bench_measure_disk(stage->directory);
@@ -503,9 +528,10 @@ static bench_answer finish(bench_job *job, const bench_worker *workers, bench_re
                  : scans     ? "scan"
                              : "write");
     }
-    last->has_checksum = sides == 1 && !job->duration_s &&
+    last->has_checksum = sides == 1 && !job->duration_s && !stage->is_unsettled &&
                          (!stage->content.is_timed || bench_content_size(&stage->content) == 0);
-    if (scans) return BENCH_OK; /* every get and every pass was verified */
+    if (scans || job->workload->heads) return BENCH_OK; /* every get and every pass was verified */
+    if (stage->is_unsettled) return BENCH_OK;
     if (!changes) return reads_check(job, workers, last);
     if (bench_stage_verify(stage, &digest) != BENCH_OK) return BENCH_FAILED;
     last->checksum = digest;
@@ -559,7 +585,8 @@ bench_answer bench_workload_run(bench_stage *stage, const bench_workload *worklo
     if (workers == NULL) return bench_fail("out of memory");
     job_init(&job, stage, workload);
     job_deal(&job, workers, threads, count);
-    answer = run_beside(&job, workers, count, &start, &end);
+    answer = workload->heads ? bench_head_scan_expected(stage, &job.scan_digest) : BENCH_OK;
+    if (answer == BENCH_OK) answer = run_beside(&job, workers, count, &start, &end);
     if (answer == BENCH_OK) {
         collect(&results[0], &job, workers, 0, threads, start.wall_ns);
         if (mixed) collect(&results[1], &job, workers, threads, count, start.wall_ns);

@@ -55,6 +55,7 @@ typedef struct bench_workload {
     bool missing;   /* GET: keys that are not there */
     bool backward;  /* SCAN */
     bool whole;     /* SCAN: all entries, whatever --reads is */
+    bool heads;     /* SCAN: all entries, but only 8 bytes of each value; repeats for --duration */
     bool multi;     /* GET, MIXED: a batch of gets has one latency */
     bool seeks;     /* MIXED: the readers seek */
     bool by_flag;   /* MIX: config->read_percent sets the shares */
@@ -68,6 +69,9 @@ extern const size_t bench_workloads_count;
 
 /* The workload of that name[0…length), or NULL. */
 const bench_workload *bench_workload_find(const char *name, size_t length);
+
+/* Whether the workload can change the database's files. */
+bool bench_workload_writes(const bench_workload *workload);
 
 /* Whether --duration ends this workload. */
 bool bench_workload_is_timed(const bench_workload *workload, const bench_config *config);
@@ -96,7 +100,9 @@ typedef struct bench_result {
     uint64_t absent;        /* reads that found no key */
     uint64_t least_per_sec; /* in the slowest whole second of a writer who goes on; otherwise 0 */
     uint64_t wall_ns;
-    uint64_t cpu_ns;
+    uint64_t cpu_ns;        /* of the process, until the pending work is done */
+    uint64_t caller_cpu_ns; /* of the threads that call the engine */
+    uint64_t pending_ns;    /* after wall_ns, until the pending work is done and on disk */
     uint64_t disk_bytes;
     uint64_t written_bytes;
     uint64_t read_bytes;

@@ -37,7 +37,7 @@ static const char standard_workloads[] =
     "readwhilewriting,deleterandom,fillsync";
 
 /* Release 0.4.0 took any value for these flags, so an invalid one is a note and not an error. */
-static const char lenient_flags[] = "benchmark_*_rate_limit sine_* keyrange_*";
+static const char lenient_flags[] = "benchmark_*_rate_limit sine_* keyrange_* mmap_read";
 
 bool bench_name_matches(const char *patterns, const char *name)
 {
@@ -235,6 +235,8 @@ static const struct flag table[] = {
     {"writes", NUMBER(config.writes, 1, COUNT_MAX), "operations per write workload (--num)"},
     {"deletes", NUMBER(config.deletes, 1, COUNT_MAX), "operations per delete workload (--writes)"},
     {"duration", NUMBER(config.duration_s, 0, INT32_MAX), "seconds per random workload"},
+    {"write_seconds", NUMBER(config.write_limit_s, 0, INT32_MAX),
+     "end a random write workload early, after N seconds"},
     {"syncs", NUMBER(config.syncs, 0, UINT64_MAX), "writes in fillsync (--num / 100, min 1000)"},
     {"seconds", NUMBER(config.seconds, 0, UINT64_MAX), "duration of overwritesustained (300)"},
     {"seek_nexts nexts", NUMBER(config.nexts, 0, COUNT_MAX), "entries read after a seek (10)"},
@@ -278,13 +280,16 @@ static const struct flag table[] = {
     {"cache_size cache", SIZE(config.cache_bytes, 0, MIB << 24), "bytes of cache (1G)"},
     {"cache_mb", "N", take_mib, offsetof(bench_flags, config.cache_bytes), 1, 1 << 24,
      "the same in MiB"},
+    {"equal_memory", BOOLEAN(config.equal_memory),
+     "the peers' memtables count in --cache_size, as sdb's do"},
+    {"mmap_read", BOOLEAN(config.mmap_read), "read the file through a memory mapping"},
     {"cache_policy", "NAME", take_policy, AT(config.cache_policy),
      "s3fifo, sieve, clock, lru, lfu, fifo or tinylfu"},
     {"use_direct_reads direct", BOOLEAN(config.direct), "start cold, and use direct I/O"},
     {"write_buffer_size", SIZE(config.write_buffer_bytes, 4096, MIB << 24),
-     "bytes of the memtable (sdb-lsm, RocksDB)"},
+     "bytes of an LSM tree's memtable"},
     {"bloom_bits", NUMBER(bloom_bits, 0, 100), "filter bits per key (RocksDB only)"},
-    {"disable_wal", BOOLEAN(config.disable_wal), "write no log (RocksDB only)"},
+    {"disable_wal", BOOLEAN(config.disable_wal), "write no log, unless commits are durable"},
     {"rocksdb_options", "TEXT", take_text, AT(config.rocksdb_options),
      "an option string (RocksDB only)"},
     {"merge_operator", "NAME", take_text, AT(merge_operator), "mergerandom always uses put"},
@@ -447,6 +452,9 @@ static bench_answer complete(bench_flags *flags)
     config->cache_bytes -= config->cache_bytes % MIB;
     flags->is_cache_raised = config->cache_bytes == 0;
     if (flags->is_cache_raised) config->cache_bytes = MIB;
+    if (config->equal_memory && config->write_buffer_bytes > config->cache_bytes / 4)
+        return bench_fail("with --equal_memory, --write_buffer_size must be at most a quarter of "
+                          "--cache_size");
     config->is_legacy = flags->program->is_legacy;
     if (!bench_flags_given(flags, "seed")) config->seed = config->is_legacy ? 1 : bench_new_seed();
     config->generator.seed = config->seed;
@@ -456,16 +464,20 @@ static bench_answer complete(bench_flags *flags)
                        config->sine.paces_mix;
     if (!config->is_legacy)
         config->updates = config->writes > config->reads ? config->writes : config->reads;
-    for (size_t i = 0; i < flags->workload_count; i++)
+    if (flags->workload_count == 0 &&
+        take_list(flags, find_flag("benchmarks"), standard_workloads) != BENCH_OK)
+        return BENCH_FAILED;
+    for (size_t i = 0; i < flags->workload_count; i++) {
         config->transactions |= flags->workloads[i]->kind == BENCH_KIND_TRANSACTION;
+        config->has_writes |= bench_workload_writes(flags->workloads[i]);
+    }
     if (bench_flags_given(flags, "bloom_bits")) config->bloom_bits = &flags->bloom_bits;
     if (config->reads == 0) config->reads = num;
     if (config->syncs == 0) config->syncs = num / 100 > 1000 ? num / 100 : 1000;
     if (config->syncs > num) config->syncs = num;
     if (flags->engine_count == 0)
         flags->engines[flags->engine_count++] = flags->program->engines[0].engine;
-    if (flags->workload_count > 0) return BENCH_OK;
-    return take_list(flags, find_flag("benchmarks"), standard_workloads);
+    return BENCH_OK;
 }
 
 bench_answer bench_flags_parse(const bench_program *program, const char *const *arguments,

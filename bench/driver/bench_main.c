@@ -65,12 +65,33 @@ static bench_answer resume(struct run *run, bench_stage *stage)
     return BENCH_OK;
 }
 
+static bool compresses_values(const bench_config *config, const bench_engine *engine)
+{
+    const size_t size = config->generator.key_size + config->generator.value_size;
+
+    return config->codec != BENCH_CODEC_NONE && engine->can_compress &&
+           (engine->compressed_entry_max == 0 || size <= engine->compressed_entry_max);
+}
+
+static void note_raw_values(struct run *run, const bench_engine *engine)
+{
+    if (run->config.codec != BENCH_CODEC_NONE && engine->can_compress &&
+        !compresses_values(&run->config, engine))
+        bench_note(run->notes, "%s stores values of %zu bytes uncompressed: it compresses only "
+                               "entries of up to %zu bytes", engine->name,
+                   run->config.generator.value_size, engine->compressed_entry_max);
+}
+
 static void print_head(struct run *run, const bench_stage *stage)
 {
+    bool compresses = false;
     char version[64];
 
+    note_raw_values(run, stage->engine);
     if (run->flags.json) return;
-    if (!run->has_head) bench_db_bench_head(&run->config);
+    for (size_t i = 0; i < run->flags.engine_count; i++)
+        compresses |= compresses_values(&run->config, run->flags.engines[i]);
+    if (!run->has_head) bench_db_bench_head(&run->config, compresses);
     run->has_head = true;
     stage->engine->version(version, sizeof version);
     if (!run->flags.program->compares) printf("Engine:  %s %s\n", stage->engine->name, version);
@@ -136,6 +157,14 @@ static bench_answer prepare_data(struct run *run, bench_stage *stage, const benc
     return bench_stage_fill(stage);
 }
 
+/* Whether the first workload after `at` that does more than print is a compaction. */
+static bool compacts_after(const bench_flags *flags, size_t at)
+{
+    do at++;
+    while (at < flags->workload_count && flags->workloads[at]->kind == BENCH_KIND_STATS);
+    return at < flags->workload_count && flags->workloads[at]->kind == BENCH_KIND_COMPACT;
+}
+
 static bench_answer run_workload(struct run *run, bench_stage *stage, size_t at)
 {
     const bench_flags *flags = &run->flags;
@@ -157,11 +186,16 @@ static bench_answer run_workload(struct run *run, bench_stage *stage, size_t at)
         return BENCH_OK;
     }
     if (workload->fresh) choose_data_set(run, workload);
+    if (workload->large) note_raw_values(run, engine);
+    if (workload->kind == BENCH_KIND_COMPACT && !stage->is_unsettled)
+        bench_note(run->notes, "%s times only what is left: pending work was finished before it, "
+                               "and may have compacted everything", workload->name);
     if (workload->graph && !bench_graph_has_ranges(&run->config.graph, &run->config.generator) &&
         bench_flags_given(flags, "keyrange_*"))
         bench_note(run->notes, "the --keyrange flags have no effect: the ranges need a positive, "
                                "finite weight, and at least 1 key each");
     stage->position = at;
+    stage->compacts_next = engine->compact && compacts_after(flags, at);
     if (prepare_data(run, stage, workload) != BENCH_OK ||
         bench_workload_run(stage, workload, results, &sides) != BENCH_OK)
         return BENCH_FAILED;

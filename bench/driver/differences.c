@@ -8,15 +8,18 @@
 
 void bench_note(FILE *notes, const char *format, ...)
 {
-    char text[512];
     va_list arguments;
 
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
     (void)fflush(stdout);
-    (void)fprintf(stderr, "note: %s\n", text);
-    (void)fprintf(notes, "%s\n", text);
+    (void)fputs("note: ", stderr);
+    for (int copy = 0; copy < 2; copy++) {
+        FILE *out = copy ? notes : stderr;
+
+        va_start(arguments, format);
+        (void)vfprintf(out, format, arguments);
+        va_end(arguments);
+        (void)fputc('\n', out);
+    }
 }
 
 static bool runs(const bench_flags *flags, const char *patterns)
@@ -35,7 +38,9 @@ static void note_engine(FILE *notes, const bench_flags *flags, const bench_engin
         {"write_buffer_size", "it applies to --engine=sdb-lsm", flags->config.write_buffer_bytes},
         {"bloom_bits", "sdb-lsm sizes its own filters, and a B+tree has none",
          flags->config.bloom_bits != NULL},
-        {"disable_wal", "commits are still logged", flags->config.disable_wal},
+        {"disable_wal", "it applies to sdb and RocksDB", flags->config.disable_wal},
+        {"mmap_read", "it applies to sdb and RocksDB", flags->config.mmap_read},
+        {"cache_policy", "it applies to sdb", flags->config.cache_policy[0] != '\0'},
         {"rocksdb_options", "it applies to RocksDB", flags->config.rocksdb_options != NULL}};
 
     for (size_t i = 0; i < sizeof tunables / sizeof *tunables; i++)
@@ -50,6 +55,14 @@ static void note_workloads(FILE *notes, const bench_flags *flags)
 {
     const bench_config *config = &flags->config;
 
+    if (config->disable_wal && config->durability != BENCH_DURABILITY_NONE)
+        bench_note(notes, "--disable_wal has no effect: durable commits need the log");
+    else if (config->disable_wal && runs(flags, "fillsync"))
+        bench_note(notes, "--disable_wal has no effect on fillsync: durable commits need the log");
+    if (config->mmap_read && config->direct)
+        bench_note(notes, "--mmap_read has no effect with --use_direct_reads");
+    else if (config->mmap_read && config->codec != BENCH_CODEC_NONE)
+        bench_note(notes, "--mmap_read has no effect on compressed pages");
     if (runs(flags, "seekrandom*") && !bench_flags_given(flags, "*nexts"))
         bench_note(notes, "--seek_nexts defaults to %" PRIu64 "; in db_bench it defaults to 0",
                    config->nexts);
@@ -79,14 +92,43 @@ static void note_workloads(FILE *notes, const bench_flags *flags)
                        flags->workloads[i]->name);
 }
 
+static bool is_ignored(const bench_flags *flags, size_t at)
+{
+    return flags->given[at].lacks_counterpart || strcmp(flags->given[at].name, "block_size") == 0;
+}
+
+/* One note names all flags without a counterpart, each once. */
+static void note_ignored(FILE *notes, const bench_flags *flags)
+{
+    char names[BENCH_FLAGS_MAX * (BENCH_FLAG_NAME_SIZE + 2) + 1];
+    size_t size = 0, count = 0;
+
+    for (size_t i = 0; i < flags->given_count; i++) {
+        size_t first = 0;
+
+        while (strcmp(flags->given[first].name, flags->given[i].name) != 0) first++;
+        if (first < i || !is_ignored(flags, i)) continue;
+        size += (size_t)snprintf(names + size, sizeof names - size, " --%s", flags->given[i].name);
+        count++;
+    }
+    if (count == 1) bench_note(notes, "%s has no counterpart and no effect", names + 1);
+    if (count > 1)
+        bench_note(notes, "%zu flags have no counterpart and no effect:%s", count, names);
+}
+
 void bench_note_differences(FILE *notes, const bench_flags *flags)
 {
-    for (size_t i = 0; i < flags->given_count; i++)
-        if (flags->given[i].lacks_counterpart || strcmp(flags->given[i].name, "block_size") == 0)
-            bench_note(notes, "--%s has no counterpart and no effect", flags->given[i].name);
-        else if (*flags->given[i].problem)
+    bool has_ignored = false;
+
+    for (size_t i = 0; i < flags->given_count; i++) {
+        if (!has_ignored && is_ignored(flags, i)) {
+            note_ignored(notes, flags);
+            has_ignored = true;
+        } else if (*flags->given[i].problem) {
             bench_note(notes, "--%s has no effect: it %s", flags->given[i].name,
                        flags->given[i].problem);
+        }
+    }
     if (flags->config.seed == 0)
         bench_note(notes, "--seed=0 repeats its keys, unlike in db_bench; omit it for new ones");
     for (size_t i = 0; i < flags->engine_count; i++) note_engine(notes, flags, flags->engines[i]);

@@ -10,7 +10,7 @@
 /* Prints a note on standard error, and adds it to `notes` as a line. */
 void bench_note(FILE *notes, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Notes each flag that has no counterpart, and each flag or workload with another meaning. */
+/* Notes the flags that have no counterpart, and each flag or workload with another meaning. */
 void bench_note_differences(FILE *notes, const bench_flags *flags);
 
 #endif

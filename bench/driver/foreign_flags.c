@@ -28,7 +28,7 @@ static const char inert[] =
     /* RocksDB's tuning, and the value sizes of mixgraph, which have a note of their own. */
     "*compaction* *memtable* *blob* *bytes_per_sync *write_buffer_number* *filter* *readahead* "
     "*pipelined_write *rate_limit* max_background_* max_bytes_for_level_* target_file_size_* "
-    "level0_* num_levels min_level_to_compress universal_* open_files mmap_read mmap_write "
+    "level0_* num_levels min_level_to_compress universal_* open_files mmap_write "
     "cache_numshardbits cache_high_pri_pool_ratio compressed_cache_size row_cache_size "
     "compression_level compression_max_dict_bytes verify_checksum checksum_type format_version "
     "block_restart_interval arena_block_size bloom_locality db_write_buffer_size wal_* "

@@ -37,13 +37,14 @@ bench --benchmarks=fillrandom,mergerandom,mixgraph,compact,multireadrandom,seekr
     --bloom_bits=8 --disable_wal --write_buffer_size=65536 --max_background_jobs 4 \
     --db='<i>' --report=report.html
 is "$status:$(printf '%s\n' "$out" | grep -c micros/op)" 0:14 "both engines run the workloads"
-for note in '--bloom_bits has no' '--disable_wal has no' '--max_background_jobs has no' \
+for note in '--bloom_bits has no' '--max_background_jobs has no' \
     'size has no effect on engine sdb:' 'totals over the 3 threads' '--seek_nexts defaults'; do
     like "$err" "*$note*" "a note says: $note"
 done
+unlike "$err" '*--disable_wal has no*' "--disable_wal is obeyed"
 unlike "$err" '*size has no effect on engine sdb-lsm*' "the LSM tree has a write buffer"
 is "$(grep -c '<polyline' report.html)" 20 "two plots for each result of several operations"
-like "$(cat report.html)" '*--db=&#60;i&#62;*--disable_wal has no*' "with escaped flags and notes"
+like "$(cat report.html)" '*--db=&#60;i&#62;*--bloom_bits has no*' "with escaped flags and notes"
 is "$(grep -cwE 'nan|inf' report.html)" 0 "and finite numbers"
 like "$out" '*mixgraph *( Gets:[67]?? Puts:[12]?? Seek:[4-9]?)*' "mixgraph prints its mix"
 cp report.html earlier.html

@@ -49,6 +49,24 @@ START_TEST(gflags_spellings_are_accepted)
 }
 END_TEST
 
+START_TEST(equal_memory_covers_the_memtables)
+{
+    bench_setup setup = {.cache_bytes = 600, .writes = true};
+
+    ck_assert_uint_eq(bench_memory_divide(&setup).cache_bytes, 600);
+    setup.equal_memory = true;
+    ck_assert_uint_eq(bench_memory_divide(&setup).memtable_bytes, 100);
+    ck_assert_uint_eq(bench_memory_divide(&setup).cache_bytes, 400);
+    setup.writes = false;
+    ck_assert_uint_eq(bench_memory_divide(&setup).cache_bytes, 600);
+    ck_assert(!PARSE("--equal_memory", "--benchmarks=readrandom,stats"));
+    ck_assert(!flags.config.has_writes);
+    ck_assert(!PARSE("--equal_memory", "--cache_mb=4", "--write_buffer_size=1M"));
+    ck_assert(flags.config.has_writes);
+    ck_assert(PARSE("--equal_memory", "--cache_mb=4", "--write_buffer_size=2M"));
+}
+END_TEST
+
 START_TEST(mixgraph_follows_its_flags)
 {
     unsigned actions[BENCH_MODIFY + 1] = {0}, hottest = 0;
@@ -117,7 +135,8 @@ START_TEST(mutated_flags_are_refused_or_valid)
         "--num=100", "-key_size", "16", "--value_size=1K", "--engine=sdb,absent", "--nosync",
         "--benchmarks=fillseq,,stats", "--compression_ratio=0.1", "--threads=4", "--db=x",
         "--open_files=-1", "--cache_policy=lru", "--cache_mb=8", "--label=a", "--writes=-1", "",
-        "--undefok=a,,b", "--noa", "--no", "--num_multi_db=0", "--cache_size=-1", "--sine_a=2"};
+        "--undefok=a,,b", "--noa", "--no", "--num_multi_db=0", "--cache_size=-1", "--sine_a=2",
+        "--mmap_read=1", "--equal_memory", "--write_seconds=1"};
     unsigned accepted = 0;
     uint64_t state = 0;
 
@@ -161,6 +180,7 @@ int main(void)
     TCase *cases = tcase_create("parsers");
 
     tcase_add_test(cases, gflags_spellings_are_accepted);
+    tcase_add_test(cases, equal_memory_covers_the_memtables);
     tcase_add_test(cases, mixgraph_follows_its_flags);
     tcase_add_test(cases, foreign_flags_are_noted_or_refused);
     tcase_add_test(cases, key_ranges_follow_their_weights);
