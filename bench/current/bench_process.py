@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import subprocess
 import tempfile
 import time
@@ -10,11 +11,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple, TextIO
 
+MIB = 1 << 20
 SAMPLE_SECONDS = 0.2
 
 
 class Sample(NamedTuple):
-    seconds: float  # since the process started
     allocated: int
     length: int
 
@@ -23,33 +24,35 @@ class Sample(NamedTuple):
 class Run:
     records: list[dict[str, Any]] = field(default_factory=list)
     samples: list[Sample] = field(default_factory=list)  # the last is taken after the exit
-    peak_memory: int = 0
+    peak_memory: int = 0  # resident, with the pages of mapped files
+    peak_allocated: int = 0  # resident, without them
     failed: bool = False
 
     def of_kind(self, kind: str) -> list[dict[str, Any]]:
         return [record for record in self.records if record["kind"] == kind]
 
     @property
-    def rate(self) -> float:
-        return 0 if self.failed else float(self.of_kind("result")[0]["ops_per_sec"])
-
-    @property
     def peak_disk(self) -> int:
         return max(sample.allocated for sample in self.samples)
 
 
-def take_sample(folder: Path, started: float) -> Sample:
+def take_sample(folder: Path) -> Sample:
     files = []
     for parent, _, names in os.walk(folder):
         for name in names:
             with contextlib.suppress(FileNotFoundError):  # the engine is running
                 files.append(os.lstat(os.path.join(parent, name)))
-    return Sample(time.monotonic() - started, sum(file.st_blocks * 512 for file in files),
-                  sum(file.st_size for file in files))
+    return Sample(sum(file.st_blocks * 512 for file in files), sum(file.st_size for file in files))
+
+
+def allocated_memory(pid: int) -> int:
+    """A process that has just ended has none."""
+    status = Path(f"/proc/{pid}/status").read_text("utf-8")
+    return 1024 * sum(map(int, re.findall(r"^Rss(?:Anon|Shmem):\s*(\d+)", status, re.M)))
 
 
 def execute(command: list[str], folder: Path, log: TextIO) -> Run:
-    run, started = Run(), time.monotonic()
+    run = Run()
     command = [*command, "--json", "--keep_db", f"--db={folder}"]
     with tempfile.TemporaryFile("w+") as output:
         print(*command, file=log, flush=True)
@@ -57,8 +60,9 @@ def execute(command: list[str], folder: Path, log: TextIO) -> Run:
             ended = 0
             while not ended:
                 time.sleep(SAMPLE_SECONDS)
+                run.peak_allocated = max(run.peak_allocated, allocated_memory(process.pid))
                 ended, status, usage = os.wait4(process.pid, os.WNOHANG)
-                run.samples.append(take_sample(folder, started))
+                run.samples.append(take_sample(folder))
         output.seek(0)
         lines = output.readlines()
         log.writelines(lines)

@@ -15,7 +15,6 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
-import headline_engines as engines
 import headline_tables as tables
 from bench_process import describe
 from headline_script import script
@@ -24,10 +23,8 @@ TOP = Path(__file__).resolve().parents[2]
 PAGES = ["docs/performance.md", "README.md", "docs/performance-jobs.md"]
 PARTS: dict[str, Callable[..., None]] = {
     "jobs": tables.jobs, "sweeps": tables.sweeps, "values": tables.values,
-    "overwrites": engines.overwrites, "ordered": engines.ordered, "space": engines.space,
     "tpch": tables.tpch, "tpcds": tables.tpcds, "clickbench": tables.clickbench,
     "retail": tables.retail, "script": script}
-ENGINES_PARTS = ["overwrites", "ordered", "space"]
 DUCKDB_PARTS = {"tpch", "tpcds", "clickbench", "retail"}
 TRIAL_ROWS = {"jobs": "^one commit for each INSERT|^printf", "functions": "abs|upper",
               "statements": "PRAGMA"}
@@ -41,15 +38,6 @@ def command(options: argparse.Namespace, suite: str, scratch: str) -> list[str |
                 f"--suite={suite}", *(["--runs=1", "--only", TRIAL_ROWS[suite]] if trial else [])]
     if suite == "values":
         return [build / "bench/current/value_sizes", scratch, "1" if trial else "64"]
-    if suite == "overwrites":
-        return ["env", "ENGINE=btree", "LABELS=writes", "ENGINES=sdb,leveldb,rocksdb",
-                *(["NUM=10000", "RUNS=1"] if trial else ["NUM=500000", "RUNS=3"]),
-                f"OUT={scratch}", "sh", TOP / "bench/peers.sh", options.sdb_bench, "run"]
-    if suite == "ordered":
-        return [build / "bench/current/ordered_bench", scratch, "10000" if trial else "2000000"]
-    if suite == "space":
-        return [sys.executable, "-B", TOP / "bench/current/open_space.py", options.sdb_bench,
-                scratch, *(["--keys=250000", "--overwrites=150000"] if trial else [])]
     if suite == "tpch":
         return ["env", "THREADS=2", "DECIMAL=1",
                 *(["SCALE=0.01", "RUNS=1"] if trial else ["SCALE=1", "RUNS=5"]),
@@ -63,8 +51,7 @@ def command(options: argparse.Namespace, suite: str, scratch: str) -> list[str |
 
 def run_suite(options: argparse.Namespace, suite: str, saved: Path) -> None:
     saved.unlink(missing_ok=True)
-    peers = ["lmdb", "rocksdb", "leveldb"] if suite in ENGINES_PARTS else []
-    setup = describe(options.sdb_bench, ["sdb", *peers], options.out)
+    setup = describe(options.sdb_bench, ["sdb"], options.out)
     with tempfile.TemporaryDirectory(dir=options.out) as scratch:
         done = subprocess.run(command(options, suite, scratch), encoding="utf-8", check=False,
                               stdout=subprocess.PIPE, env={**os.environ, "PATH": options.path})
@@ -74,10 +61,10 @@ def run_suite(options: argparse.Namespace, suite: str, saved: Path) -> None:
 
 
 def run_script(options: argparse.Namespace, folder: Path) -> None:
-    sizes = ["--duration=1", "--cache-mb=1", "--threads=1"] if options.trial else []
+    sizes = ["--duration=1", "--rounds=1", "--cache-mb=8"] if options.trial else []
     subprocess.run([sys.executable, "-B", str(TOP / "bench/current/script_jobs.py"),
-                    options.sdb_bench, *sizes, *options.script_flags, f"--out={folder}"],
-                   stdout=subprocess.DEVNULL, check=True)
+                    options.sdb_bench, *sizes, *options.script_flags, f"--out={folder}",
+                    *["--resume"] * options.resume], stdout=subprocess.DEVNULL, check=True)
 
 
 def measure(options: argparse.Namespace, suite: str) -> str:
@@ -85,14 +72,13 @@ def measure(options: argparse.Namespace, suite: str) -> str:
     saved: Path = options.out / f"{suite}.txt"
     if suite == "script":
         saved = (options.out if options.trial else options.build) / "bench-rocksdb.dir/table.md"
-    if options.resume and saved.exists():
+        run_script(options, saved.parent)
+        print(f"{suite}: the ratios are in {saved.with_name('summary.md')}", flush=True)
+    elif options.resume and saved.exists():
         print(f"{suite}: using {saved}", flush=True)
     else:
         print(f"{suite}: measuring", flush=True)
-        if suite == "script":
-            run_script(options, saved.parent)
-        else:
-            run_suite(options, suite, saved)
+        run_suite(options, suite, saved)
     return saved.read_text("utf-8")
 
 
@@ -102,16 +88,13 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--peers", type=Path, required=True, help="the prefix with SQLite")
     parser.add_argument("--tpch", type=Path, help="the folder that column.sh needs")
     parser.add_argument("--tpcds", type=Path, help="the folder that tpcds.py needs")
-    parser.add_argument("--parts", nargs="+", choices=[*PARTS, "engines"], default=list(PARTS),
-                        help=f"engines stands for {', '.join(ENGINES_PARTS)}")
+    parser.add_argument("--parts", nargs="+", choices=PARTS, default=list(PARTS))
     parser.add_argument("--script-flags", type=shlex.split, default=[], metavar="FLAGS",
                         help='options of script_jobs.py, as in --script-flags="--duration 60"')
     parser.add_argument("--resume", action="store_true", help="reuse the outputs that are saved")
     parser.add_argument("--trial", action="store_true",
                         help="use tiny sizes, and write the pages to bench-headline.dir/trial")
     options = parser.parse_args()
-    options.parts = [part for name in options.parts
-                     for part in (ENGINES_PARTS if name == "engines" else [name])]
     options.sdb_bench = str(options.build / "bench/current/sdb_bench")
     options.path = (f"{os.environ.get('PATH', '')}:{options.peers.resolve() / 'bin'}:"
                     f"{options.build / 'duckdb/bin'}")

@@ -1,91 +1,77 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Puts the table of script_jobs.py, and a summary of it, into the performance pages."""
+"""Puts the table of script_jobs.py, and its ratios, into the performance pages and the README."""
 import statistics
-from dataclasses import dataclass
 
-from headline_tables import Pages, peer_version, pick, ratio_of
+from headline_tables import Pages, peer_version
+from job_list import ENGINES, JOBS, MMAP, NO_LOG, PEERS, contenders, option_of
+from job_table import (FAILED, HEADER, KEY_COLUMNS, TREES, WRITER_TOLERANCE, Comparison, Ratio,
+                       Rows, compare, comparisons, ratio_table)
 from markdown_tables import find, read_rows, replace_block, table
-from script_jobs import DATA_PER_CACHE, HEADER, JOBS
 
 ANCHOR = "the-jobs-of-benchmarksh"
-TREES = {"LSM tree": ("sdb-lsm", "RocksDB"), "B+tree": ("sdb", "LMDB")}
-SECONDS, RATE, WRITER_RATE = map(HEADER.index, ("Seconds", "Operations/s", "Background writes/s"))
-WRITER_TOLERANCE = 0.1
+PEER_NAMES = {"lmdb": "LMDB", "rocksdb": "RocksDB"}
+OPTION_NAMES = {MMAP: "mapped", NO_LOG: "without a log"}
+# The engine, job and size of each row of the first table. The README quotes them too.
+HEADLINES = {"Get in RAM": ("sdb", "readrandom", "ram"),
+             "A seek and 10 steps in RAM": ("sdb", "fwdrange", "ram"),
+             "Cursor steps over 4 KiB values": ("sdb", "scan4k", "cached"),
+             "B+tree: ordered load": ("sdb", "fillseq", "ram"),
+             "LSM tree: merges in RAM": ("sdb-lsm", "mergerandom", "ram"),
+             "LSM tree: ordered load": ("sdb-lsm", "fillseq", "ram")}
 
 
-@dataclass(frozen=True)
-class Column:
-    tree: str
-    size: str
-    threads: int
-
-    def __str__(self) -> str:
-        return f"{self.size}, {self.threads} thread{'s' * (self.threads > 1)}"
-
-
-@dataclass(frozen=True)
-class Cell:
-    ratio: float
-    writers_differ: bool
-
-    def __str__(self) -> str:
-        return f"{self.ratio:.2f}{' †' * self.writers_differ}"
+def published_rows(text: str) -> Rows:
+    """Requires every published job, because the mean of a selection would mislead."""
+    rows = {tuple(cells[:KEY_COLUMNS]): cells for cells in read_rows(text, len(HEADER))}
+    keys = [(size, name, who.name, who.option or "-", "1") for name, job in JOBS.items()
+            for size in job.published for who in contenders(name, size, ENGINES, False)]
+    for key in keys:
+        if key not in rows:
+            raise ValueError(f"the table has no row {', '.join(key)}")
+        if FAILED in rows[key]:
+            raise ValueError(f"{', '.join(key)} failed; measure it again with --resume")
+    return {key: rows[key] for key in keys}
 
 
-def compare(rows: list[list[str]], column: Column) -> dict[str, Cell]:
-    """Requires every job, because the mean of a selection would mislead."""
-    engine, peer = TREES[column.tree]
-    cells = {}
-    for name, job in JOBS.items():
-        if not job.runs_on(peer.lower()) or (job.loads and column.threads > 1):
-            continue
-        ours, theirs = (pick(rows, column.size, name, side, str(column.threads))
-                        for side in (engine, peer.lower()))
-        if "FAILED" in (ours[RATE], theirs[RATE]):
-            raise ValueError(f"{name} ({column}) failed; measure it again with --keep")
-        writers = [float(side[WRITER_RATE].replace(",", ""))
-                   for side in (ours, theirs) if side[WRITER_RATE] != "-"]
-        cells[name] = Cell(ratio_of(ours[RATE], theirs[RATE]),
-                           any(rate < (1 - WRITER_TOLERANCE) * max(writers) for rate in writers))
-    return cells
+def cpu_ratio(ratio: Ratio | None) -> float:
+    assert ratio, "published_rows has every row"
+    return ratio.cpu
 
 
-def duration(rows: list[list[str]], name: str) -> str:
-    if JOBS[name].loads:
-        return "-"
-    seconds = {int(cells[SECONDS]) for cells in rows if cells[1] == name}
-    return " or ".join(map(str, sorted(seconds)))
+def put_headline(pages: Pages, label: str, result: Comparison, peer: str) -> None:
+    ratio = f"{cpu_ratio(result.with_option):.2f}"
+    work = (f"{label}, {OPTION_NAMES[option_of(result.name, result.size)]} "
+            f"(default: {cpu_ratio(result.default):.2f})")
+    pages.headline(label, (f"[{work}](#{ANCHOR})", peer, ratio))
+    pages.quote(label, "performance", peer, ratio, work)
 
 
-def summarize(pages: Pages, grid: dict[Column, dict[str, Cell]], tree: str, peer: str) -> None:
-    results = [(cell.ratio, f"{name}, {column}", column.size) for column, cells in grid.items()
-               if column.tree == tree for name, cell in cells.items()]
-    # Beyond the cache, the bound on the page cache handicaps LMDB, which would inflate the mean.
-    cached_only = tree == "B+tree"
-    mean = statistics.geometric_mean(ratio for ratio, _, size in results
-                                     if size == "cached" or not cached_only)
-    label = f"{tree}: {'cached ' * cached_only}jobs of benchmark.sh"
-    worst, where, _ = min(results)
+def put_mean(pages: Pages, engine: str, results: list[Comparison], peer: str) -> None:
+    # Beyond RAM, the bound on the page cache handicaps LMDB, which would inflate the mean.
+    mean = statistics.geometric_mean(cpu_ratio(result.default) for result in results
+                                     if engine != "sdb" or result.size != "10x")
+    worst = min(results, key=lambda result: cpu_ratio(result.default))
+    label, lowest = f"{TREES[engine]}: default options", f"{cpu_ratio(worst.default):.2f}"
     pages.headline(label, (f"[{label}](#{ANCHOR}), mean", peer, f"{mean:.2f}"),
-                   (f"Worst: {where}", peer, f"{worst:.2f}"))
+                   (f"Worst: {worst.name}, {worst.data}", peer, lowest))
     pages.quote(f"{label}, mean", "performance", peer, f"{mean:.2f}")
-    pages.quote(f"{tree}: the worst job", "performance", peer, f"{worst:.2f}")
+    pages.quote(f"{TREES[engine]}: the worst job", "performance", peer, lowest)
 
 
 def script(pages: Pages, text: str) -> None:
-    rows = read_rows(text, len(HEADER))
-    columns = [Column(tree, size, threads) for tree in TREES for size in DATA_PER_CACHE
-               for threads in sorted({int(cells[3]) for cells in rows})]
-    grid = {column: compare(rows, column) for column in columns}
-    peers = {tree: peer_version(peer, text) for tree, (_, peer) in TREES.items()}
-    for tree, peer in peers.items():
-        summarize(pages, grid, tree, peer)
-    pages.block("script",
-                f"The cells are ratios of the LSM tree to {peers['LSM tree']}, and of the B+tree "
-                f"to {peers['B+tree']}.\n" + find(r"^The cache has .*\n.*", text)[0],
-                table(["Job", "Seconds", *(f"{column.tree}: {column}" for column in grid)],
-                      [[name, duration(rows, name),
-                        *(str(cells.get(name, "-")) for cells in grid.values())] for name in JOBS]),
-                f"A † marks readers whose background writers differed by over "
-                f"{WRITER_TOLERANCE:.0%} in rate. Such a ratio compares unequal work.")
-    pages.details = replace_block(pages.details, "script", text.strip())
+    rows = published_rows(text)
+    peers = {engine: peer_version(PEER_NAMES[peer], text) for engine, peer in PEERS.items()}
+    for label, (engine, name, size) in HEADLINES.items():
+        put_headline(pages, label, compare(rows, engine, name, size, "1"), peers[engine])
+    paragraphs = [find(r"^The data and .*\n.*", text)[0]]
+    for engine, tree in TREES.items():
+        results = comparisons(rows, engine)
+        put_mean(pages, engine, results, peers[engine])
+        paragraphs += [f"The {tree} against {peers[engine]}:", ratio_table(results)]
+    if any("†" in paragraph for paragraph in paragraphs):
+        paragraphs.append(f"A † marks readers whose background writers differed by over "
+                          f"{WRITER_TOLERANCE:.0%} in rate. Such a ratio compares unequal work.")
+    pages.block("script", *paragraphs)
+    heading = text.partition("\n|")[0].strip()
+    pages.details = replace_block(pages.details, "script",
+                                  f"{heading}\n\n{table(HEADER, rows.values(), 4)}")

@@ -34,13 +34,6 @@ class Pages:
         self.readme = replace_rows(self.readme, label, [(link, peer, ratio)])
 
 
-def ratio_of(ours: str, theirs: str) -> float:
-    rates = [float(rate.replace(",", "")) for rate in (ours, theirs)]
-    if min(rates) <= 0:
-        raise ValueError(f"rates must be positive, got {ours} and {theirs}")
-    return rates[0] / rates[1]
-
-
 def by_ratio(rows: list[list[str]]) -> list[list[str]]:
     if not rows:
         raise ValueError("the table has no results")
@@ -114,7 +107,6 @@ def values(pages: Pages, text: str) -> None:
     pages.block("values", f"The cells are ratios of {pages.version} to {lmdb} and {rocksdb}.",
                 table(["Value", *header], grid, 0))
     pages.quote("Getting cached values of 256 bytes", "value-sizes", lmdb, pick(grid, "256 B")[1])
-    pages.quote("Moving a cursor over values of 1 MiB", "value-sizes", lmdb, pick(grid, "1 MiB")[3])
 
 
 def tpch(pages: Pages, text: str) -> None:

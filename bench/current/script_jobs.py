@@ -1,144 +1,150 @@
 # SPDX-License-Identifier: Apache-2.0
 """The jobs of RocksDB's benchmark.sh on sdb, RocksDB and LMDB. `make bench-rocksdb` runs it.
 
-Each job is one process of sdb_bench, and the engines take turns. README.md has the method.
+Each run is one process of sdb_bench, and the engines take turns. README.md has the method.
 """
 import argparse
+import ctypes
+import os
 import shutil
 import subprocess
 import sys
-import tempfile
 import time
-from dataclasses import dataclass
 from pathlib import Path
 
-from bench_process import Run, describe, execute
+from bench_process import MIB, Run, describe, execute
+from job_list import ENGINES, JOBS, KEY_SIZE, SIZES, Contender, Job, contenders
+from job_table import FAILED, HEADER, KEY_COLUMNS, Rows, figures, summary
 from markdown_tables import find_block, read_rows, table
 
 PUBLISHED = Path(__file__).resolve().parents[2] / "docs/performance-jobs.md"
-MIB = 1 << 20
-KEY_SIZE, VALUE_SIZE = 20, 400
-ENGINES = ["sdb-lsm", "sdb", "rocksdb", "lmdb"]
-DATA_PER_CACHE = {"cached": 0.5, "10x": 10}
-ROCKSDB_OPTIONS = ("block_based_table_factory={block_size=8192};max_write_buffer_number=8;"
-                   "max_background_jobs=16;bytes_per_sync=1048576;num_levels=8;"
-                   "max_bytes_for_level_multiplier=8;enable_pipelined_write=true;")
-VECTOR_MEMTABLE = "memtable=vector;allow_concurrent_memtable_write=false;"
-HEADER = ["Data", "Job", "Engine", "Threads", "Seconds", "Operations/s", "Ratio to RocksDB",
-          "Ratio to LMDB", "p99, µs", "p99.9, µs", "Written, MiB", "Written per operation, bytes",
-          "On disk, MiB", "Peak on disk, MiB", "Peak memory, MiB", "Background writes/s"]
-KEY_COLUMNS = HEADER.index("Seconds")
+ROCKSDB_OPTIONS = ("block_based_table_factory={block_size=8192};bytes_per_sync=1048576;"
+                   "num_levels=8;max_bytes_for_level_multiplier=8;enable_pipelined_write=true;"
+                   f"max_background_jobs={min(16, 2 * (os.cpu_count() or 1))};")
+CACHED_PASSES = 4  # times --passes, because a pass over cached data is short
 
 
-@dataclass(frozen=True)
-class Job:
-    workloads: str
-    flags: str = ""
-    rocksdb_options: str = ""
-
-    @property
-    def loads(self) -> bool:
-        return self.workloads.startswith("fill")
-
-    @property
-    def needs_data(self) -> bool:
-        return not self.loads and self.workloads != "randomtransaction"
-
-    def runs_on(self, engine: str) -> bool:
-        return engine != "lmdb" or "merg" not in self.workloads
+def budget_mb(options: argparse.Namespace, size: str) -> int:
+    return max(1, int(options.cache_mb * SIZES[size].budget_share))
 
 
-LOAD = "filluniquerandom"  # the later jobs run on its database
-JOBS = {
-    "bulkload": Job("fillrandom,compact", "--disable_wal",
-                    VECTOR_MEMTABLE + "disable_auto_compactions=true;"),
-    "fillseq_disable_wal": Job("fillseq", "--disable_wal", VECTOR_MEMTABLE),
-    "fillseq_enable_wal": Job("fillseq", "", VECTOR_MEMTABLE),
-    LOAD: Job(LOAD),
-    "readrandom": Job("readrandom"),
-    "multireadrandom": Job("multireadrandom", "--batch_size=10"),
-    "fwdrange": Job("seekrandom"),
-    "revrange": Job("seekrandom", "--reverse_iterator"),
-    "readwhilewriting": Job("readwhilewriting"),
-    "fwdrangewhilewriting": Job("seekrandomwhilewriting"),
-    "revrangewhilewriting": Job("seekrandomwhilewriting", "--reverse_iterator"),
-    "overwrite": Job("overwrite"),
-    "updaterandom": Job("updaterandom"),
-    "readwhilemerging": Job("readwhilemerging"),
-    "fwdrangewhilemerging": Job("seekrandomwhilemerging"),
-    "revrangewhilemerging": Job("seekrandomwhilemerging", "--reverse_iterator"),
-    "mergerandom": Job("mergerandom"),
-    "randomtransaction": Job("randomtransaction", "--transaction_sets=5"),
-}
+def key_count(options: argparse.Namespace, size: str, job: Job) -> int:
+    data = budget_mb(options, size) * MIB * SIZES[size].data_per_budget
+    return int(data) // (KEY_SIZE + job.value_size)
 
 
-def key_count(options: argparse.Namespace, size: str) -> int:
-    return int(options.cache_mb * MIB * DATA_PER_CACHE[size]) // (KEY_SIZE + VALUE_SIZE)
+def round_count(options: argparse.Namespace, size: str, job: Job) -> int:
+    """A job that needs a steady state or a cold start runs once, for the time of all rounds."""
+    return int(options.rounds) if job.loads or (job.only_reads and size != "10x") else 1
 
 
-def flags_of(options: argparse.Namespace, size: str, job: Job, engine: str) -> list[str]:
-    memtable = options.cache_mb * MIB // 4
-    workloads = job.workloads.removesuffix(",compact") if engine == "lmdb" else job.workloads
-    flags = [f"--engine={engine}", f"--benchmarks={workloads}",
-             f"--num={key_count(options, size)}", f"--key_size={KEY_SIZE}", "--seek_nexts=10",
-             f"--value_size={VALUE_SIZE}", f"--cache_mb={options.cache_mb}",
-             f"--write_buffer_size={memtable}", f"--use_existing_db={job.needs_data}",
-             f"--use_direct_reads={size != 'cached' and not options.buffered}", *job.flags.split()]
-    if not job.loads:
-        flags += [f"--duration={options.duration}", f"--sync={options.sync}"]
-    if "while" in workloads:
-        flags.append(f"--benchmark_write_rate_limit={options.write_mb}M")
+def data_flags(options: argparse.Namespace, size: str, job: Job, engine: str) -> list[str]:
+    flags = [f"--engine={engine}", f"--num={key_count(options, size, job)}",
+             f"--key_size={KEY_SIZE}", f"--value_size={job.value_size}", "--equal_memory",
+             f"--cache_mb={budget_mb(options, size)}"]
     if engine == "rocksdb":
+        file_size = budget_mb(options, size) * MIB // 6  # that of a memtable, as in benchmark.sh
+        readahead = min(2 * MIB, file_size // 20)  # a compaction buffers this for each input
         flags.append(f"--rocksdb_options={ROCKSDB_OPTIONS}{job.rocksdb_options}"
-                     f"target_file_size_base={memtable};max_bytes_for_level_base={8 * memtable}")
+                     f"compaction_readahead_size={readahead};"
+                     f"target_file_size_base={file_size};max_bytes_for_level_base={8 * file_size}")
     return flags
 
 
-def run_job(options: argparse.Namespace, size: str, name: str, threads: int,
-            scratch: Path) -> dict[str, Run]:
-    job, seed, runs = JOBS[name], time.time_ns() // 1000, {}
-    for engine in options.engines:
-        if not job.runs_on(engine):
-            continue
-        print(f"{size}, {name}, threads={threads}: {engine}", file=sys.stderr)
-        folder = scratch / engine
-        if not job.needs_data and folder.exists():
-            shutil.rmtree(folder)
-        with (options.out / "log.txt").open("a") as log:
-            runs[engine] = execute([options.program, *flags_of(options, size, job, engine),
-                                    f"--threads={threads}", f"--seed={seed}"], folder, log)
-        if runs[engine].failed and folder.exists():
-            shutil.rmtree(folder)  # later jobs must not measure a partial load
-    return runs
+def work_flags(options: argparse.Namespace, size: str, job: Job, engine: str) -> list[str]:
+    workloads = job.workloads.removesuffix(",compact") if engine == "lmdb" else job.workloads
+    flags = [f"--benchmarks={workloads}", "--seek_nexts=10", f"--use_existing_db={job.needs_data}",
+             f"--use_direct_reads={size == '10x' and not options.buffered}", *job.flags.split()]
+    if job.overwrites:
+        passes = options.passes * (CACHED_PASSES if size == "cached" else 1)
+        # Without compaction to wait for, or with a read from the disk for each write, the rate is
+        # steady long before the passes end.
+        is_short = engine in ("sdb", "lmdb") or (size == "10x" and "merg" in workloads)
+        flags += [f"--writes={passes * key_count(options, size, job)}",
+                  f"--write_seconds={max(1, options.write_seconds // (6 if is_short else 1))}"]
+    elif not job.loads:
+        seconds = options.duration * options.rounds // round_count(options, size, job)
+        flags.append(f"--duration={seconds}")
+    if not job.loads:
+        flags.append(f"--sync={options.sync}")
+    if "while" in workloads:
+        flags.append(f"--benchmark_write_rate_limit={options.write_mb}M")
+    return flags
 
 
-def figures(engine: str, runs: dict[str, Run]) -> list[str]:
-    run = runs[engine]
+def launch(options: argparse.Namespace, who: Contender, flags: list[str], folder: Path,
+           is_read_only: bool = False) -> Run:
+    settings = [f"LD_PRELOAD={options.previous}"] if who.is_previous else []
+    # The verification fills RocksDB's cache in one arena of malloc, and a lone reader would fault
+    # in a second copy of that memory in its own.
+    if "--threads=1" in flags and is_read_only:
+        settings.append("MALLOC_ARENA_MAX=1")
+    with (options.out / "log.txt").open("a") as log:
+        run = execute(["env", *settings, options.program, *flags], folder, log)
     if run.failed:
-        return ["FAILED", *"-" * (len(HEADER) - HEADER.index("Ratio to RocksDB"))]
-    results = run.of_kind("result")
-    written, disk = sum(result["written_bytes"] for result in results), results[-1]["disk_bytes"]
-    writer = results[-1] if results[-1]["workload"].endswith(".write") else results[0]
-    ratios = [f"{run.rate / runs[peer].rate:.2f}"
-              if engine.startswith("sdb") and peer in runs and runs[peer].rate else "-"
-              for peer in ("rocksdb", "lmdb")]
-    return [f"{run.rate:,.0f}", *ratios, f"{results[0]['p99_us']:.1f}",
-            f"{results[0]['p999_us']:.1f}", f"{written / MIB:.1f}",
-            f"{written / max(1, writer['operations']):.0f}",
-            *(f"{size / MIB:.1f}" for size in (disk, max(disk, run.peak_disk), run.peak_memory)),
-            "-" if writer is results[0] else f"{writer['ops_per_sec']:,}"]
+        shutil.rmtree(folder, ignore_errors=True)  # later jobs must not measure a partial load
+    return run
+
+
+def load(options: argparse.Namespace, size: str, job: Job, who: Contender, folder: Path) -> Run:
+    """Fills a database in random order. A B+tree gets a cache for all of it, to save time."""
+    flags = [*data_flags(options, size, job, who.engine), "--benchmarks=fillrandom",
+             "--batch_size=1000"]
+    if who.engine == "sdb":
+        data_mb = int(budget_mb(options, size) * SIZES[size].data_per_budget) + 1
+        flags.append(f"--cache_mb={2 * data_mb}")
+    return launch(options, who, flags, folder)
+
+
+def run_once(options: argparse.Namespace, size: str, job: Job, who: Contender,
+             flags: list[str]) -> Run:
+    folder = options.data / size / f"{who.name}-{job.value_size if job.needs_data else 'new'}"
+    if job.needs_data and not folder.exists():
+        loaded = load(options, size, job, who, folder)
+        if loaded.failed:
+            return loaded
+    run = launch(options, who, [*data_flags(options, size, job, who.engine), *flags,
+                                *work_flags(options, size, job, who.engine), *who.option.split()],
+                 folder, job.only_reads)
+    if not job.needs_data:
+        shutil.rmtree(folder, ignore_errors=True)
+    return run
+
+
+def run_job(options: argparse.Namespace, size: str, name: str, threads: int) -> Rows:
+    job = JOBS[name]
+    runs: dict[Contender, list[Run]] = {
+        who: [] for who in contenders(name, size, options.engines, bool(options.previous))}
+    for _ in range(round_count(options, size, job)):
+        flags = [f"--threads={threads}", f"--seed={time.time_ns() // 1000}"]
+        for who, done in runs.items():
+            done.append(run_once(options, size, job, who, flags))
+    rows = [[size, name, who.name, who.option or "-", str(threads),
+             *figures(done, key_count(options, size, job))] for who, done in runs.items()]
+    return {tuple(cells[:KEY_COLUMNS]): cells for cells in rows}
+
+
+def is_measured(options: argparse.Namespace, rows: Rows, size: str, name: str,
+                threads: int) -> bool:
+    return all(FAILED not in rows.get((size, name, who.name, who.option or "-", str(threads)),
+                                      [FAILED])
+               for who in contenders(name, size, options.engines, bool(options.previous)))
 
 
 def setup(options: argparse.Namespace) -> str:
     """Returns the text above the table: all that its rows have in common."""
-    sizes = " and ".join(f"{key_count(options, size):,} keys ({size})" for size in DATA_PER_CACHE)
+    job = JOBS["readrandom"]
+    sizes = "; ".join(
+        f"{key_count(options, name, job) * (KEY_SIZE + job.value_size) / 1e6:,.0f} MB with "
+        f"{budget_mb(options, name)} MiB ({size.label})" for name, size in SIZES.items())
     return (f"{describe(options.program, options.engines, options.out)}"
-            f"The cache has {options.cache_mb} MiB, for {sizes}.\n"
-            f"Options: `--cache-mb={options.cache_mb} --write-mb={options.write_mb}"
+            f"The data and each engine's budget: {sizes}.\n"
+            f"Options: `--cache-mb={options.cache_mb} --rounds={options.rounds} "
+            f"--passes={options.passes} --write-mb={options.write_mb}"
             f"{' --sync' * options.sync}{' --buffered' * options.buffered}`.\n\n")
 
 
-def kept_rows(path: Path, heading: str) -> dict[tuple[str, ...], list[str]]:
+def kept_rows(path: Path, heading: str) -> Rows:
     """Returns the rows of the last run's table, or of the published one if there was no run."""
     if path.exists():
         text = path.read_text("utf-8")
@@ -147,20 +153,40 @@ def kept_rows(path: Path, heading: str) -> dict[tuple[str, ...], list[str]]:
         text = find_block(path.read_text("utf-8"), "script")[1].lstrip()
     print(f"keeping the other rows of {path}", file=sys.stderr)
     if not text.startswith(heading):
-        raise ValueError(f"--keep needs the machine, engines and options of {path}, "
+        raise ValueError(f"--keep and --resume need the machine, engines and options of {path}, "
                          f"but this run has:\n{heading.strip()}")
     return {tuple(cells[:KEY_COLUMNS]): cells for cells in read_rows(text, len(HEADER))}
+
+
+def check_library(path: str) -> Path:
+    """The dynamic linker would only warn of a bad LD_PRELOAD, and run the current library."""
+    library = Path(path).resolve()
+    if set(str(library)) & set(" :"):
+        raise argparse.ArgumentTypeError(f"LD_PRELOAD cannot take a space or a colon: {library}")
+    try:
+        if hasattr(ctypes.CDLL(str(library)), "sdb_open"):
+            return library
+    except OSError as error:
+        raise argparse.ArgumentTypeError(str(error)) from error
+    raise argparse.ArgumentTypeError(f"{library} is not a libsdb.so")
 
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", help="the path of sdb_bench")
-    parser.add_argument("--duration", type=int, default=120, help="seconds of a job, except loads")
-    parser.add_argument("--cache-mb", type=int, default=128)
-    parser.add_argument("--threads", type=int, nargs="+", default=[1, 4])
-    parser.add_argument("--sizes", nargs="+", choices=DATA_PER_CACHE, default=list(DATA_PER_CACHE))
+    parser.add_argument("--cache-mb", type=int, default=256,
+                        help="each engine's memory, which also scales the data")
+    parser.add_argument("--duration", type=int, default=1, help="seconds of a round of reads")
+    parser.add_argument("--rounds", type=int, default=3, help="of reads and loads")
+    parser.add_argument("--passes", type=int, default=3, help="of overwrites and merges")
+    parser.add_argument("--write-seconds", type=int, default=90, help="the limit of those passes")
+    parser.add_argument("--threads", type=int, nargs="+", default=[1])
+    parser.add_argument("--sizes", nargs="+", choices=SIZES, default=list(SIZES))
     parser.add_argument("--engines", nargs="+", choices=ENGINES, default=ENGINES)
-    parser.add_argument("--jobs", nargs="+", choices=JOBS, default=list(JOBS))
+    parser.add_argument("--jobs", nargs="+", choices=JOBS,
+                        help="these jobs at all --sizes, instead of the published ones")
+    parser.add_argument("--previous", type=check_library, metavar="LIBRARY",
+                        help="the libsdb.so of an earlier release, as a further engine")
     parser.add_argument("--write-mb", type=int, default=2,
                         help="MiB a second for the writer beside readers; 0 is unlimited")
     parser.add_argument("--sync", action="store_true", help="commit durably, except in loads")
@@ -168,34 +194,45 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--keep", action="store_true",
                         help="keep the rows that this run does not measure: those of the last "
                              "run, or else of docs/performance-jobs.md")
+    parser.add_argument("--resume", action="store_true",
+                        help="skip the jobs that the last run has finished")
     parser.add_argument("--out", type=Path, default=Path("bench-rocksdb.dir"))
     options = parser.parse_args()
-    if min(options.duration, options.cache_mb, *options.threads) < 1 or options.write_mb < 0:
-        parser.error("--duration, --cache-mb and --threads must be at least 1, and --write-mb 0")
-    if any(JOBS[name].needs_data for name in options.jobs):
-        options.jobs.append(LOAD)
+    if min(options.duration, options.rounds, options.passes, options.write_seconds,
+           options.cache_mb, *options.threads) < 1 or options.write_mb < 0:
+        parser.error("--write-mb must be at least 0, and every other number at least 1")
+    options.data = options.out / "script-jobs-data"
     return options
 
 
+def plan(options: argparse.Namespace, size: str) -> list[tuple[str, int]]:
+    return [(name, threads) for name, job in JOBS.items()
+            if (name in options.jobs if options.jobs else size in job.published)
+            for threads in ([1] if job.loads else options.threads)]
+
+
 def main() -> None:
-    options = parse_options()
+    options, started = parse_options(), time.monotonic()
     options.out.mkdir(parents=True, exist_ok=True)
     path, heading = options.out / "table.md", setup(options)
-    rows = kept_rows(path, heading) if options.keep else {}
-    if not options.keep:
+    rows = kept_rows(path, heading) if options.keep or (options.resume and path.exists()) else {}
+    if not rows:
         (options.out / "log.txt").write_text("")
-    plan = [(size, name, threads) for size in options.sizes for name, job in JOBS.items()
-            if name in options.jobs for threads in ([1] if job.loads else options.threads)]
-    with tempfile.TemporaryDirectory(dir=options.out) as scratch:
-        for size, name, threads in plan:
-            runs = run_job(options, size, name, threads, Path(scratch))
-            seconds = "-" if JOBS[name].loads else str(options.duration)
-            for engine in runs:
-                key = (size, name, engine, str(threads))
-                rows[key] = [*key, seconds, *figures(engine, runs)]
-            path.write_text(f"{heading}{table(HEADER, rows.values(), 3)}\n", "utf-8")
-    print(path.read_text("utf-8"), end="")
-    if any("FAILED" in cells for cells in rows.values()):
+    shutil.rmtree(options.data, ignore_errors=True)  # of a run that was killed
+    for size in options.sizes:
+        try:
+            for name, threads in plan(options, size):
+                if options.resume and is_measured(options, rows, size, name, threads):
+                    continue
+                print(f"{time.monotonic() - started:.0f} s: {size}, {name}, threads={threads}",
+                      file=sys.stderr)
+                rows.update(run_job(options, size, name, threads))
+                path.write_text(f"{heading}{table(HEADER, rows.values(), 4)}\n", "utf-8")
+                (options.out / "summary.md").write_text(summary(rows), "utf-8")
+        finally:
+            shutil.rmtree(options.data, ignore_errors=True)
+    print(f"{heading}{table(HEADER, rows.values(), 4)}\n\n{summary(rows)}", end="")
+    if any(FAILED in cells for cells in rows.values()):
         sys.exit(f"a job failed; see {options.out / 'log.txt'}")
 
 

@@ -6,32 +6,32 @@ from dataclasses import replace
 from bench_process import Run, Sample
 from headline import PAGES, PARTS, TOP
 from headline_tables import Pages
-from open_space import sizes
-from script_jobs import DATA_PER_CACHE, JOBS
+from job_list import ENGINES, JOBS, contenders
+from job_table import figures
 
 HEAD = ("10 rows SQLite 9.1 lmdb 9.2 rocksdb 9.3 DuckDB v9.4 geometric mean 7.77 slower in 1 of 2\n"
-        "Machine: an abacus.\nEngines: sdb 9.0.1, leveldb 9.5.\n10 entries, one run.\nAfter puts.\n"
-        "The cache has 1 MiB.\nOptions: none.\n"
+        "Machine: an abacus.\nEngines: sdb 9.0.1.\n"
+        "The data and each engine's budget: 1 MiB.\nOptions: none.\n"
         "Within 1 MB.\n| header |\n|---|\n")
 QUERIES = "| q1 short | 9 | 1 | 0.11 | 5 | right |\n| q2 slow | 90 | 30 | 0.33 | 5 | right |\n"
-SCRIPT = "".join(
-    f"| {size} | {name} | {engine} | {threads} | {60 if size == '10x' else 5} | {rate} |"
-    f"{' - |' * 9} {'-' if 'while' not in name else 50 if engine == 'lmdb' else 100} |\n"
-    for size in DATA_PER_CACHE for name, job in JOBS.items()
-    for threads in ([1] if job.loads else [1, 4])
-    for engine, rate in (("sdb-lsm", f"{threads},000"), ("rocksdb", 2000), ("sdb", 300),
-                         ("lmdb", 10 if size == "10x" else 100)) if job.runs_on(engine))
+CPU_NS = {"sdb": 400, "sdb-lsm": 100, "lmdb": 200, "rocksdb": 300}
+
+
+def script_row(size, name, who):
+    """An option halves sdb's CPU time, but doubles RocksDB's in reads."""
+    cpu = CPU_NS[who.engine] * (10 if (who.engine, size) == ("lmdb", "10x") else 1)
+    if who.option:
+        cpu *= 2 if who.engine == "rocksdb" and name != "fillseq" else 0.5
+    writer = "-" if "while" not in name else 50 if who.engine == "lmdb" else 100
+    return (f"| {size} | {name} | {who.name} | {who.option or '-'} | 1 | 2 | 0 | 3 | "
+            f"{1 + (who.engine == 'rocksdb')},000 | {cpu} |{' - |' * 10} {writer} |\n")
+
+
+SCRIPT = "".join(script_row(size, name, who) for name, job in JOBS.items()
+                 for size in job.published for who in contenders(name, size, ENGINES, True))
 CASES = {
-    "script": (SCRIPT, "| readwhilewriting | 5 or 60 | 0.50 | 2.00 | 0.50 | 2.00 | "
-                       "3.00 † | 3.00 † | 30.00 † | 30.00 † |"),
-    "overwrites": ("".join(
-        f"engine={engine} workload=overwrite num=9 ops_per_sec={rate} p99_us=1 p999_us=2 "
-        "written_bytes=90 operations=9 cache_mb=1\n"
-        for engine, rate in (("sdb", 1), ("sdb", 90), ("sdb", 2), ("leveldb", 8), ("rocksdb", 1))),
-        "| LevelDB 9.5 | 0.25 | 1 | 8 | 1.0 | 2.0 | 10 |"),
-    "ordered": ("| seek and 10 next, in a new read transaction | 5M | 4M | 1.25 | 1.5 |",
-                "scans) | LMDB 9.2 | 1.25 |"),
-    "space": ("| allocated, peak | 3 | 2 | 1.50 |", "| allocated, peak | 3 | 2 | 1.50 |"),
+    "script": (SCRIPT, "| readwhilewriting | in RAM | `--mmap_read` | 1.00 † | 1.00 † | 0.50 † | "
+                       "1.00 † |\n"),
     "jobs": ("| one commit for each INSERT | 1 | 12 | 12.00 | 3 | 4 |\n"
              "| a | 1 | 2 | 2.00 | 3 | 4 |", "| Worst job: a | SQLite 9.1 | 2.00 |"),
     "sweeps": (r"| a \|\| b | 2 | 1 | 0.50 |", r"| `a \|\| b` | 0.50 |"),
@@ -55,8 +55,8 @@ def apply(pages: Pages, part: str, text: str) -> None:
 
 
 def check_incomplete_script_is_refused(pages: Pages) -> None:
-    for text, message in ((SCRIPT.partition("\n")[2], "no row cached, bulkload, sdb-lsm, 1"),
-                          (SCRIPT.replace("2000", "FAILED", 1), "(cached, 1 thread) failed")):
+    for text, message in ((SCRIPT.partition("\n")[2], "no row ram, fillseq, sdb-lsm, -, 1"),
+                          (SCRIPT.replace("2,000", "FAILED", 1), "rocksdb, -, 1 failed")):
         try:
             apply(replace(pages), "script", HEAD + text)
         except ValueError as error:
@@ -65,16 +65,18 @@ def check_incomplete_script_is_refused(pages: Pages) -> None:
             raise AssertionError(f"expected the error: {message}")
 
 
-def check_open_space_is_taken_before_closing() -> None:
-    run = Run([{"kind": "result", "operations": 25, "ops_per_sec": 10}],
-              [Sample(1, 90, 91), Sample(2, 70, 92), Sample(3, 50, 93), Sample(4, 30, 94)])
-    assert list(sizes(run, 25).values()) == [90, 70, 92, 30, 94]
+def check_pending_work_counts() -> None:
+    result = {"kind": "result", "workload": "overwrite", "operations": 300, "seconds": 2,
+              "pending_seconds": 1, "cpu_seconds": 0.003, "caller_cpu_seconds": 0.0015,
+              "p99_us": 1, "p999_us": 2, "written_bytes": 600, "disk_bytes": 0, "cache_mb": 8}
+    runs = [Run([{**result, "seconds": seconds}], [Sample(0, 0)]) for seconds in (2, 9, 1)]
+    assert figures(runs, 100)[:6] == ["2.0", "1.0", "3.0", "100", "10,000.0", "5,000.0"]
 
 
 def main() -> None:
     pages = Pages(*((TOP / name).read_text("utf-8") for name in PAGES))
     check_incomplete_script_is_refused(pages)
-    check_open_space_is_taken_before_closing()
+    check_pending_work_counts()
     for part in [*PARTS] * 2:
         apply(pages, part, HEAD + CASES[part][0])
         assert CASES[part][1] in pages.performance, part
@@ -85,9 +87,15 @@ def main() -> None:
     for line in pages.readme.splitlines():
         if line.startswith("|") and "performance.md#" in line:
             assert " 9." in line.split("|")[2], f"make bench-headline does not measure {line}"
-    assert "benchmarksh), mean | LMDB 9.2 | 3.00 |" in first_table, "only cached jobs count"
+    assert "benchmarksh), mean | LMDB 9.2 | 0.50 |" in first_table, "jobs beyond RAM do not count"
+    assert "| [Get in RAM, mapped (default: 0.50)](#the-jobs-of-benchmarksh) | LMDB 9.2 | 1.00 |" \
+        in first_table
+    for row in ("| fillseq | in RAM | `--disable_wal` | 3.00 | 0.50 | 3.00 | 0.50 |",
+                "| readrandom | in RAM | `--mmap_read` | 6.00 | 0.50 | 3.00 | 0.50 |"):
+        assert row in pages.performance, "an option is compared with RocksDB's better run"
     assert pages.performance.count("sdb 9.0 on an abacus.") == pages.performance.count(" end -->")
-    assert SCRIPT in pages.details
+    for line in SCRIPT.splitlines():
+        assert (line in pages.details) != ("previous" in line), line
     chance, refused = random.Random(1), 0
     for part in [*PARTS] * 50:
         text = HEAD + CASES[part][0]
