@@ -64,7 +64,7 @@ static sdb_status begin_log_locked(sdb_db *db)
     return SDB_OK;
 }
 
-/* The same for a handle without a log. The superblock must stop saying that the file is erased. */
+/* The same for a handle without a log. It too writes a superblock, for the flags of erasure. */
 static sdb_status begin_unlogged_locked(sdb_db *db)
 {
     ASSERT_HELD(&db->checkpoint_lock);
@@ -78,7 +78,7 @@ static sdb_status begin_unlogged_locked(sdb_db *db)
 
     if (status == SDB_OK && !MUTANT(unlogged_backup_keeps_mark))
         status = sdb__history_begin_pending(db);
-    if (status == SDB_OK && !MUTANT(unlogged_file_stays_erased))
+    if (status == SDB_OK && !MUTANT(unlogged_erasure_not_owed))
         status = sdb__pager_announce_log(db->pager, 0, db->lsn);
     if (status != SDB_OK) return status == SDB_IO ? sdb__db_kill(db, status) : status;
     if (!MUTANT(unlogged_commits_keep_log_id))

@@ -209,15 +209,16 @@ END_TEST
 
 START_TEST(deleted_data_is_erased)
 {
-    options.flags |= SDB_OPEN_NO_LOG;
-    sdb_db *db = open_database(_i == 0);
-    sdb_keyspace *keyspace = kv_keyspace(db, "a");
+    sdb_db *db = open_database(true);
 
-    put_marker(keyspace, 1);
-    OK(sdb_sync(db));
+    put_marker(kv_keyspace(db, "a"), 1);
+    OK(sdb_close(db));
     ck_assert(is_in_files(1));
+    options.flags |= SDB_OPEN_NO_LOG;
+    db = open_database(_i == 0);
+    kv_put_text(kv_keyspace(db, "a"), "other", "1");
     if (_i == 1) OK(sdb__erasure_acquire(db)); /* after the first commit */
-    put_marker(keyspace, 2);
+    put_marker(kv_keyspace(db, "a"), 2);
     OK(sdb_close(db));
     ck_assert(!is_in_files(1));
 }

@@ -106,6 +106,21 @@ START_TEST(the_leader_commits_and_a_follower_reads)
 }
 END_TEST
 
+START_TEST(a_database_without_a_log_is_not_served)
+{
+    const sdb_options options = {.size = sizeof options, .flags = SDB_OPEN_NO_LOG};
+    struct kv_folder own;
+    sdb_server *server;
+    sdb_db *db;
+
+    kv_folder_make(&own);
+    OK(sdb_open(kv_in(&own, KV_PATH), &options, &db));
+    SAYS(sdb_server_open(db, NULL, &server), SDB_INVALID, "the server needs a log");
+    OK(sdb_close(db));
+    kv_folder_remove(&own);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("embedded_member");
@@ -113,6 +128,7 @@ int main(void)
 
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, the_leader_commits_and_a_follower_reads);
+    tcase_add_test(tcase, a_database_without_a_log_is_not_served);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
