@@ -3,7 +3,7 @@
 import statistics
 
 from headline_tables import Pages, peer_version
-from job_list import ENGINES, JOBS, MMAP, NO_LOG, PEERS, contenders, option_of
+from job_list import JOBS, MMAP, NO_LOG, PEERS, contenders, option_of, published_engines
 from job_table import (FAILED, HEADER, KEY_COLUMNS, TREES, WRITER_TOLERANCE, Comparison, Ratio,
                        Rows, compare, comparisons, ratio_table)
 from markdown_tables import find, read_rows, replace_block, table
@@ -24,7 +24,8 @@ def published_rows(text: str) -> Rows:
     """Requires every published job, because the mean of a selection would mislead."""
     rows = {tuple(cells[:KEY_COLUMNS]): cells for cells in read_rows(text, len(HEADER))}
     keys = [(size, name, who.name, who.option or "-", "1") for name, job in JOBS.items()
-            for size in job.published for who in contenders(name, size, ENGINES, False)]
+            for size in job.published
+            for who in contenders(name, size, published_engines(name, size), False)]
     for key in keys:
         if key not in rows:
             raise ValueError(f"the table has no row {', '.join(key)}")

@@ -72,6 +72,12 @@ JOBS = {
     "randomtransaction": Job("randomtransaction", (), "--transaction_sets=5"),
     "scan4k": Job("readheads", ("cached",), value_size=4096),
 }
+# To save time, the LSM trees are not published at these jobs and sizes.
+B_TREES_ONLY = {("overwrite", "ram"), ("scan4k", "cached")}
+
+
+def published_engines(name: str, size: str) -> list[str]:
+    return ["sdb", "lmdb"] if (name, size) in B_TREES_ONLY else ENGINES
 
 
 def option_of(name: str, size: str) -> str:

@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 from bench_process import MIB, Run, describe, execute
-from job_list import ENGINES, JOBS, KEY_SIZE, SIZES, Contender, Job, contenders
+from job_list import ENGINES, JOBS, KEY_SIZE, SIZES, Contender, Job, contenders, published_engines
 from job_table import FAILED, HEADER, KEY_COLUMNS, Rows, figures, summary
 from markdown_tables import find_block, read_rows, table
 
@@ -111,10 +111,15 @@ def run_once(options: argparse.Namespace, size: str, job: Job, who: Contender,
     return run
 
 
+def selected(options: argparse.Namespace, size: str, name: str) -> list[Contender]:
+    engines = [engine for engine in options.engines
+               if options.jobs or engine in published_engines(name, size)]
+    return contenders(name, size, engines, bool(options.previous))
+
+
 def run_job(options: argparse.Namespace, size: str, name: str, threads: int) -> Rows:
     job = JOBS[name]
-    runs: dict[Contender, list[Run]] = {
-        who: [] for who in contenders(name, size, options.engines, bool(options.previous))}
+    runs: dict[Contender, list[Run]] = {who: [] for who in selected(options, size, name)}
     for _ in range(round_count(options, size, job)):
         flags = [f"--threads={threads}", f"--seed={time.time_ns() // 1000}"]
         for who, done in runs.items():
@@ -127,8 +132,7 @@ def run_job(options: argparse.Namespace, size: str, name: str, threads: int) -> 
 def is_measured(options: argparse.Namespace, rows: Rows, size: str, name: str,
                 threads: int) -> bool:
     return all(FAILED not in rows.get((size, name, who.name, who.option or "-", str(threads)),
-                                      [FAILED])
-               for who in contenders(name, size, options.engines, bool(options.previous)))
+                                      [FAILED]) for who in selected(options, size, name))
 
 
 def setup(options: argparse.Namespace) -> str:

@@ -6,7 +6,7 @@ from dataclasses import replace
 from bench_process import Run, Sample
 from headline import PAGES, PARTS, TOP
 from headline_tables import Pages
-from job_list import ENGINES, JOBS, contenders
+from job_list import JOBS, contenders, published_engines
 from job_table import figures
 
 HEAD = ("10 rows SQLite 9.1 lmdb 9.2 rocksdb 9.3 DuckDB v9.4 geometric mean 7.77 slower in 1 of 2\n"
@@ -27,8 +27,8 @@ def script_row(size, name, who):
             f"{1 + (who.engine == 'rocksdb')},000 | {cpu} |{' - |' * 10} {writer} |\n")
 
 
-SCRIPT = "".join(script_row(size, name, who) for name, job in JOBS.items()
-                 for size in job.published for who in contenders(name, size, ENGINES, True))
+SCRIPT = "".join(script_row(size, name, who) for name, job in JOBS.items() for size in job.published
+                 for who in contenders(name, size, published_engines(name, size), True))
 CASES = {
     "script": (SCRIPT, "| readwhilewriting | in RAM | `--mmap_read` | 1.00 † | 1.00 † | 0.50 † | "
                        "1.00 † |\n"),
