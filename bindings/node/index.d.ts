@@ -131,6 +131,8 @@ declare namespace Database {
     backend?: 'auto' | 'io_uring' | 'posix';
     /** Writes no log: a crash loses the commits since the last checkpoint. For one process only. */
     noLog?: boolean;
+    /** Reads up to so many bytes of the file through a memory mapping; 0. */
+    mmapSize?: number;
     /** Sets the SQL dialect, which is stored in the file. */
     dialect?: 'sqlite' | 'standard';
     /** Keeps behaviors of an earlier release: '0.3', '0.4.0', or a list of names; '0.4', none. */

@@ -41,13 +41,24 @@ void sdb__write_lease_unpin(const struct write_lease *lease)
     (void)change_gate(lease, -ONE_PIN, UINT64_MAX);
 }
 
+bool sdb__write_lease_keep_limit(struct write_lease *lease)
+{
+    lease->keeps_limit = true;
+    return !lease->has_resigned;
+}
+
+static void drop_limit(struct write_lease *lease)
+{
+    if (!lease->keeps_limit || MUTANT(failed_owners_mapping_reused)) lease->state->limit = 0;
+}
+
 void sdb__write_lease_resign(struct write_lease *lease)
 {
     if (!lease->state ||
         !change_gate(lease, 0, MUTANT(resignation_ignores_sections) ? 0 : ONE_PIN - 1))
         return;
     lease->has_resigned = true;
-    if (!lease->writes || MUTANT(resignation_ignores_writes)) lease->state->limit = 0;
+    if (!lease->writes || MUTANT(resignation_ignores_writes)) drop_limit(lease);
 }
 
 void sdb__write_lease_end_op(struct io_op *op)
@@ -57,7 +68,7 @@ void sdb__write_lease_end_op(struct io_op *op)
     if (!(op->flags & IS_COUNTED)) return;
     op->flags &= ~IS_COUNTED;
     assert(lease->writes > 0);
-    if (lease->writes-- == 1 && lease->has_resigned) lease->state->limit = 0;
+    if (lease->writes-- == 1 && lease->has_resigned) drop_limit(lease);
 }
 
 void sdb__write_lease_leave(const struct write_lease *lease)

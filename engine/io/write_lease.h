@@ -14,7 +14,8 @@
  *
  * The holder *pins* the lease to keep other processes from revoking it. After a fatal error the
  * holder *resigns*: its pins are dropped, no new section opens, and the lease is revoked when the
- * last section ends. The holder stops reading too, so `limit` falls to 0 after its last write.
+ * last section ends. The holder stops reading too, so `limit` falls to 0 after its last write,
+ * unless it has mapped the file: values that it has lent out are then still in those blocks.
  */
 #ifndef SDB_ENGINE_IO_WRITE_LEASE_H
 #define SDB_ENGINE_IO_WRITE_LEASE_H
@@ -39,7 +40,7 @@ struct write_lease {
     bool follows_revoked;       /* an earlier holder may still have segments of the log locked */
     uint8_t database_id[16];    /* by which they are recognized */
     _Atomic unsigned writes;    /* to `file`, that are under way */
-    _Atomic bool has_resigned;
+    _Atomic bool has_resigned, keeps_limit;
 };
 
 static inline bool lease_is_revoked(const struct write_lease *lease)
@@ -56,6 +57,8 @@ bool sdb__write_lease_revoke(struct lease_state *state);
 void sdb__write_lease_pin(const struct write_lease *lease);
 void sdb__write_lease_unpin(const struct write_lease *lease);
 void sdb__write_lease_resign(struct write_lease *lease);
+/* Keeps `limit` from falling at a resignation. False if that comes too late. */
+bool sdb__write_lease_keep_limit(struct write_lease *lease);
 
 /* sdb__write_lease_enter for a change to `path`. Fails with SDB_IO and ESTALE. */
 SDB_MUST_USE sdb_status sdb__write_lease_begin(const struct write_lease *lease, const char *path);

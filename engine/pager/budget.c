@@ -30,6 +30,7 @@ void sdb__pool_measure_locked(struct pager *p)
     uint64_t bytes = sdb__map_bytes(&p->map) + p->partial.bytes + p->next_id * sizeof(uint64_t) +
                      p->free_id_capacity * sizeof *p->free_ids + sdb__change_buffer_bytes_locked(p);
 
+    if (p->at.mapped.id_limit) bytes += p->next_id * sizeof(struct mapped_slot);
     atomic_store_explicit(&p->other_bytes, bytes, memory_order_relaxed);
 }
 

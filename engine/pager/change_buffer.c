@@ -260,6 +260,7 @@ bool sdb__change_buffer_add(struct pager *p, uint64_t id, const uint8_t *change,
     (void)pthread_mutex_lock(&p->map_lock);
     is_added = accepts_locked(p, id, cost_units(p, cost), cells_for(size));
     if (is_added) append_locked(p, id, change, size);
+    if (is_added && !MUTANT(mapping_hides_buffered_change)) map_forget_mapped(&p->map, id);
     if (is_added && !MUTANT(buffered_change_takes_no_room))
         p->changes.capacities[id] -= (uint8_t)cost_units(p, cost);
     (void)pthread_mutex_unlock(&p->map_lock);

@@ -3,7 +3,7 @@
  * frames.c: the memory of the cache's frames and of the state words, mapped as it is needed.
  *
  * Readers find a frame or a state word without a lock, so neither may move. Both are therefore kept
- * in chunks (resident.h). Each chunk is one mapping, as large as all earlier ones together, so the
+ * in chunks (chunks.h). Each chunk is one mapping, as large as all earlier ones together, so the
  * address space taken is at most twice the memory in use. A chunk of frames looks like this:
  *
  *     │ descriptors, use counters │ pages ███████········· │ apron │

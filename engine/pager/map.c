@@ -157,8 +157,10 @@ static void run_list_add(struct map *map, struct run_list *list, uint64_t place)
         map->has_leaked = true;
 }
 
-static void give_back(struct map *map, uint64_t place)
+void sdb__map_free_place(struct map *map, uint64_t place)
 {
+    (void)map_collect_pinned(map);
+    if (map->mapped && sdb__mapped_slots_defer_free(map->mapped, place_first(place))) return;
     sdb__space_give(&map->space, place_first(place), place_blocks(place));
 }
 
@@ -214,11 +216,12 @@ sdb_status sdb__map_set(struct map *map, uint64_t id, struct map_entry entry, ui
                              (of_cut ? map->dropped_cut.count : map->dropped.count) + 1,
                              sizeof(uint64_t)));
     if (!of_cut) TRY(keep_before(map, chunk));
+    if (!MUTANT(rewritten_id_stays_mapped)) map_forget_mapped(map, id);
     if (now->place && !keep_old) {
         if (of_cut)
             map->dropped_cut.places[map->dropped_cut.count++] = now->place;
         else if (fresh || MUTANT(blocks_reused_too_early))
-            give_back(map, now->place);
+            sdb__map_free_place(map, now->place);
         else
             map->dropped.places[map->dropped.count++] = now->place;
     }
@@ -285,7 +288,7 @@ void sdb__map_encode_chunk(const struct map *map, size_t index, uint8_t *to)
 
 void sdb__map_retire(struct map *map, uint64_t place, bool pinned)
 {
-    if (!pinned) give_back(map, place);
+    if (!pinned) sdb__map_free_place(map, place);
     else run_list_add(map, &map->dropped_pinned, place);
 }
 
@@ -297,7 +300,7 @@ static void settle(struct map *map, struct map_entry *stored, struct map_entry *
         if (stored->place) sdb__map_retire(map, stored->place, pinned);
         *stored = *next;
     } else if (next->place) {
-        give_back(map, next->place);
+        sdb__map_free_place(map, next->place);
     }
     *next = (struct map_entry){0, 0};
 }
@@ -306,6 +309,7 @@ void sdb__map_end(struct map *map, bool durable, bool pinned)
 {
     map->cutting = false;
     map->copied = 0;
+    (void)map_collect_pinned(map);
     for (size_t i = 0; i < map->count; i++) {
         struct map_chunk *chunk = &map->chunks[i];
 
@@ -324,6 +328,6 @@ void sdb__map_end(struct map *map, bool durable, bool pinned)
 void sdb__map_unpinned(struct map *map)
 {
     for (size_t i = 0; i < map->dropped_pinned.count; i++)
-        give_back(map, map->dropped_pinned.places[i]);
+        sdb__map_free_place(map, map->dropped_pinned.places[i]);
     map->dropped_pinned.count = 0;
 }

@@ -15,6 +15,7 @@
 #define SDB_ENGINE_PAGER_MAP_H
 
 #include "engine/io/io.h"
+#include "engine/pager/mapped_slots.h"
 #include "engine/pager/space.h"
 #include "engine/pager/superblock.h"
 
@@ -104,6 +105,7 @@ struct map {
     struct run_list dropped_pinned; /* free once the pins are gone, too */
     bool has_leaked;        /* a place is missing from those lists, for lack of memory */
     struct space space;
+    struct mapped_slots *mapped; /* of the pager that has this map, or NULL */
     struct map_entry directory, directory_next; /* like stored and next of a chunk */
     uint64_t pages, extents; /* ids in use */
     uint64_t extent_blocks;  /* what the extents take */
@@ -152,6 +154,23 @@ static inline void map_count(struct map *map, uint64_t place, int sign)
 static inline bool map_note_written(struct map *map, uint64_t place)
 {
     return sdb__space_note_written(&map->space, place_first(place), place_blocks(place));
+}
+
+/* Frees a place that an entry may have named, as soon as no mapped reader has it pinned. */
+void sdb__map_free_place(struct map *map, uint64_t place);
+
+/* Frees the places whose pins have ended. True if others are still waiting for that. */
+static inline bool map_collect_pinned(struct map *map)
+{
+    return map->mapped && map->mapped->first_replaced &&
+           sdb__mapped_slots_collect(map->mapped, &map->space);
+}
+
+/* Ends mapped reads of what is stored for an id. */
+static inline void map_forget_mapped(struct map *map, uint64_t id)
+{
+    if (map->mapped && mapped_slots_have(map->mapped, id))
+        sdb__mapped_slots_replace(map->mapped, id);
 }
 
 /* Makes the map reach to `id`. */

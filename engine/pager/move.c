@@ -38,6 +38,7 @@ void sdb__pager_place(struct pager *p, enum pager_placing placing)
 void sdb__pager_layout(struct pager *p, uint64_t *out_end, uint64_t *out_used)
 {
     (void)pthread_mutex_lock(&p->map_lock);
+    (void)map_collect_pinned(&p->map);
     sdb__space_shrink(&p->map.space);
     *out_end = p->map.space.end;
     *out_used = p->map.space.used;

@@ -7,7 +7,7 @@
  * Costs: opening reads the page map, or only its directory (partial_map.h).
  * Not here: frames (frames.c), what the pages mean.
  */
-#include "engine/pager/optimistic.h"
+#include "engine/pager/mapped_read.h"
 #include "engine/pager/pager_context.h"
 #include "engine/pager/pool.h"
 #include "engine/pager/scratch.h"
@@ -39,6 +39,7 @@ static sdb_status pager_new(const struct pager_options *options, uint32_t page_s
     sdb__extent_cache_init(&p->extents);
     status = sdb__map_init(&p->map, p->allocator, page_size);
     p->map.has_seals = sdb__io_cipher(options->file) != NULL;
+    p->map.mapped = &p->at.mapped;
     if (status == SDB_OK) status = sdb__pool_reach_words(p, PAGE_NONE + 1);
     if (status == SDB_OK) status = sdb__pool_init(p);
     if (status == SDB_OK && !options->readonly) {
@@ -162,6 +163,7 @@ sdb_status sdb__pager_open_kept(struct pager *parent, const char *name, uint64_t
         return status;
     }
     borrow(p, atomic_load(&p->other_bytes) + POOL_FRAMES_LEAST * frame_cost(p));
+    sdb__pager_set_mmap_limit(p, pager_mmap_limit(parent));
     *out_pager = p;
     return SDB_OK;
 }
@@ -182,6 +184,8 @@ void sdb__pager_close(struct pager *p)
     sdb__change_buffer_done(p);
     sdb__extent_cache_done(p);
     sdb__dirty_extents_done(p);
+    sdb__mapped_slots_done(&p->at.mapped);
+    sdb__file_view_done(&p->view, p->options.file);
     sdb__pool_done(p);
     sdb__partial_map_done(p);
     sdb__map_done(&p->map);
@@ -239,6 +243,12 @@ void sdb__pager_unpin(struct pager *p)
     (void)pthread_mutex_unlock(&p->map_lock);
 }
 
+static sdb_status truncate_file(struct pager *p, uint64_t bytes)
+{
+    TRY(sdb__file_view_shorten(&p->view, p->options.file, bytes));
+    return sdb__io_truncate(p->options.file, bytes);
+}
+
 /* Cuts a piece of what is free off the file's end. *out_done: there is no more. */
 static sdb_status shrink_some(struct pager *p, uint64_t spare_bytes, bool *out_done)
 {
@@ -246,6 +256,7 @@ static sdb_status shrink_some(struct pager *p, uint64_t spare_bytes, bool *out_d
     sdb_status status;
 
     (void)pthread_mutex_lock(&p->map_lock); /* so that nobody takes blocks beyond the new end */
+    (void)map_collect_pinned(&p->map);
     sdb__space_shrink(&p->map.space);
     wanted = p->map.space.end * SPACE_BLOCK;
     if (p->map.space.floor > p->map.space.end) wanted = p->map.space.floor * SPACE_BLOCK;
@@ -253,7 +264,7 @@ static sdb_status shrink_some(struct pager *p, uint64_t spare_bytes, bool *out_d
     *out_done = status != SDB_OK || bytes <= wanted + SHRINK_PIECE;
     if (status == SDB_OK && bytes + SPACE_BLOCK > wanted &&
         (bytes > wanted + spare_bytes || bytes % SPACE_BLOCK != 0))
-        status = sdb__io_truncate(p->options.file, *out_done ? wanted : bytes - SHRINK_PIECE);
+        status = truncate_file(p, *out_done ? wanted : bytes - SHRINK_PIECE);
     (void)pthread_mutex_unlock(&p->map_lock);
     return status;
 }
@@ -350,6 +361,7 @@ void sdb__pager_stats(struct pager *p, struct pager_stats *out_stats)
     if (now > p->superblock.written_ms) s.checkpoint_age_ms = now - p->superblock.written_ms;
     (void)!sdb__io_size(p->options.file, &s.file_bytes);
     s.used_bytes = p->map.space.used * SPACE_BLOCK;
+    s.mapped_bytes = p->view.bytes < pager_mmap_limit(p) ? p->view.bytes : pager_mmap_limit(p);
     s.kept = p->kept.list.count;
     s.held_bytes = (p->map.space.used - p->map.space.owned) * SPACE_BLOCK;
     s.hole_bytes = p->map.space.holes * SPACE_UNIT * SPACE_BLOCK;

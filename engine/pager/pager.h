@@ -419,6 +419,7 @@ struct pager_stats {
     uint64_t cache_other_bytes; /* frame tables, page map, state words: part of the budget */
     uint64_t hits, misses, evicted, written;
     uint64_t read_ahead; /* of the misses, pages that readahead.h asked for */
+    uint64_t mapped_bytes; /* of the file (mapped_read.h) */
 };
 void sdb__pager_stats(struct pager *pager, struct pager_stats *out_stats);
 /*

@@ -151,6 +151,15 @@ bool sdb__pager_has_leaked_blocks(struct pager *p)
     return has;
 }
 
+bool sdb__pager_has_pinned_blocks(struct pager *p)
+{
+    (void)pthread_mutex_lock(&p->map_lock);
+    const bool has = map_collect_pinned(&p->map);
+
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return has;
+}
+
 bool sdb__pager_has_old_readers(struct pager *p)
 {
     bool has;

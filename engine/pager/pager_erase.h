@@ -28,6 +28,8 @@ SDB_MUST_USE sdb_status sdb__pager_recall_erased(struct pager *pager);
 bool sdb__pager_has_retired_blocks(struct pager *pager);
 /* True if, for lack of memory, unused blocks stay allocated until the next open. */
 bool sdb__pager_has_leaked_blocks(struct pager *pager);
+/* True if free blocks cannot be erased yet, because a mapped reader has them pinned. */
+bool sdb__pager_has_pinned_blocks(struct pager *pager);
 /* True while a backup, a check or another process may be reading an older checkpoint. */
 bool sdb__pager_has_old_readers(struct pager *pager);
 

@@ -115,7 +115,7 @@ struct map_entry sdb__pool_entry(struct pager *p, uint64_t id)
 void sdb__pool_untake(struct pager *p, uint64_t place)
 {
     (void)pthread_mutex_lock(&p->map_lock);
-    sdb__space_give(&p->map.space, place_first(place), place_blocks(place));
+    sdb__map_free_place(&p->map, place);
     (void)pthread_mutex_unlock(&p->map_lock);
 }
 

@@ -3,8 +3,8 @@
  * pool.h: the pager from inside: frames, and who locks what. State words: resident.h.
  *
  * Locks, in this order: page latches (top down) → pool_lock → map_lock → queue_lock. Nothing does
- * I/O under pool_lock or queue_lock; under map_lock only the truncation of the file, and reads of
- * the page map that were deferred.
+ * I/O under pool_lock or queue_lock; under map_lock only the truncation and mapping of the file,
+ * and reads of the page map that were deferred.
  * A frame's `id` changes under pool_lock or under the exclusive latch of the page that owns it;
  * `dirty` and `epoch` change under the page's latch: to dirty under an exclusive one, to clean
  * under any by whoever wrote it, or has a copy that he is about to write (copies.c).
@@ -18,6 +18,7 @@
 #include <stddef.h>
 
 #include "engine/base/policy.h"
+#include "engine/io/file_view.h"
 #include "engine/pager/dirty_extents.h"
 #include "engine/pager/extent_cache.h"
 #include "engine/pager/kept.h"
@@ -108,6 +109,7 @@ struct pager {
     pthread_mutex_t map_lock;
     struct map map;
     struct partial_map partial;
+    struct file_view view; /* mapped_read.h; under map_lock */
     struct change_buffer changes;
     uint8_t *_Atomic scratch; /* scratch.h; NULL while it is taken */
     bool packs; /* what is moved shall come closer to the beginning; under map_lock */

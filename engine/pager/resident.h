@@ -10,6 +10,7 @@
 #define SDB_ENGINE_PAGER_RESIDENT_H
 
 #include "engine/base/policy.h"
+#include "engine/pager/mapped_slots.h"
 
 #define WORD_FRAME_BITS 28
 #define WORD_FRAME_MASK ((UINT64_C(1) << WORD_FRAME_BITS) - 1)
@@ -18,30 +19,7 @@
 #define WORD_SHARED_MASK (UINT64_C(0x7ff) << (WORD_FRAME_BITS + 1))
 #define WORD_VERSION_ONE (UINT64_C(1) << 40)
 
-/*
- * State words and frames are arrays in chunks that are mapped on demand (frames.c). The first chunk
- * has FIRST_… elements, and each later one ends at the next power of two. A table holds, for each
- * chunk, the address that element 0 would have if the whole array lay around that chunk.
- */
-enum { CHUNKS = 32, FIRST_WORDS = 1024, FIRST_FRAMES = 32 };
-
-static inline unsigned chunk_of(uint64_t index, unsigned first_count)
-{
-    return 63 ^ (unsigned)__builtin_clzll(index | (first_count - 1));
-}
-
-/* One past the last index of a chunk. */
-static inline uint64_t chunk_end(unsigned chunk)
-{
-    return UINT64_C(2) << chunk;
-}
-
-static inline void *chunk_element(const uintptr_t table[CHUNKS], unsigned first_count,
-                                  uint64_t index, size_t size)
-{
-    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the table's addresses lie outside the chunks */
-    return (void *)(table[chunk_of(index, first_count)] + (uintptr_t)index * size);
-}
+enum { FIRST_WORDS = 1024, FIRST_FRAMES = 32 }; /* in the first chunks (chunks.h, frames.c) */
 
 /* A table entry is set before word_limit or a state word leads to it, and never changes. */
 struct resident {
@@ -49,6 +27,7 @@ struct resident {
     policy_uses *_Atomic uses;   /* of each frame, for the policy; readers write nothing else */
     uint32_t page_size;
     uintptr_t words[CHUNKS], pages[CHUNKS];
+    struct mapped_slots mapped;
 };
 
 /*

@@ -301,8 +301,8 @@ typedef struct sdb_options {
     const char *compatibility;
     /*
      * Read up to this many bytes at the start of the file through a memory mapping, instead of
-     * copying them into the cache. An I/O error then raises SIGBUS; see docs/engine/mapped-reads.md.
-     * Default 0: the file is not mapped.
+     * copying them into the cache. An I/O error then raises SIGBUS. It has no effect where the file
+     * cannot be mapped (docs/engine/mapped-reads.md); see sdb_stats.mapped_bytes. Default: 0.
      */
     uint64_t mmap_bytes;
 } sdb_options;
@@ -589,6 +589,7 @@ typedef struct sdb_stats {
     uint64_t plan_hits;       /* statements of SQL that were prepared by taking a kept one */
     uint64_t archive_outages; /* times that the archive was left alone, since it kept failing */
     uint64_t plan_misses;     /* queries and changes that were prepared by planning them */
+    uint64_t mapped_bytes;    /* of the file, that are mapped for reading (mmap_bytes) */
 } sdb_stats;
 
 /* Fills *out_stats, as far as its `size` says it reaches. */

@@ -194,14 +194,17 @@ struct btree_place {
 enum { LEAF_SLACK = 16 };
 
 /*
- * A copy of one leaf, or of a part of it: its slots, fences and the cells [from, to), which may be
- * read; others not. `outer` is what the layers above take away from its keys. Zero-initialise;
+ * One leaf as of one instant: a pinned, mapped page, or a copy. Its slots, its fences and the cells
+ * [from, to) may be read, and LEAF_SLACK bytes from the start of `prefix` or of a cell.
+ * `outer` is what the layers above take away from its keys. Zero-initialise;
  * reuse freely; sdb__btree_leaf_done.
  */
 struct btree_leaf {
     const sdb_allocator *allocator;
-    uint8_t *page;      /* page_size bytes; LEAF_SLACK more may be read, and mean nothing */
+    uint8_t *page;      /* for a copy: page_size + LEAF_SLACK bytes */
+    struct mapped_slot *pin; /* NULL: `node` is in `page` */
     struct node node;
+    struct bytes prefix; /* of the node's keys; always in `page` */
     unsigned from, to;
     unsigned slot;      /* the first whose key is >= the place's */
     bool found;         /* its key is the place's */
@@ -233,6 +236,8 @@ SDB_MUST_USE sdb_status sdb__btree_leaf_read(const struct btree *tree, struct bt
  */
 bool sdb__btree_leaf_more(const struct btree *tree, bool before, unsigned most,
                           struct btree_leaf *leaf);
+/* Prefetches the first few cells on one side of a slot. */
+void sdb__btree_leaf_prefetch(const struct btree_leaf *leaf, unsigned slot, bool before);
 /*
  * Where the next leaf begins (for reading on), written to `to`, which has room for outer_size +
  * page_size / 8. False: there is none.
@@ -242,6 +247,8 @@ bool sdb__btree_leaf_after(const struct btree_leaf *leaf, uint8_t *to,
 /* Where the previous leaf ends, for reading with `before`. False: there is none. */
 bool sdb__btree_leaf_before(const struct btree_leaf *leaf, uint8_t *to,
                             struct btree_place *out_place);
+/* Releases its pin, if it has one. It must be read anew then. */
+void sdb__btree_leaf_unpin(struct btree_leaf *leaf);
 void sdb__btree_leaf_done(struct btree_leaf *leaf);
 
 /*
@@ -280,6 +287,8 @@ static inline void btree_ahead_step(const struct btree *tree, struct btree_place
  * reading; PAGE_NONE: none, or it cannot.
  */
 uint64_t sdb__btree_missing(const struct btree *tree, struct bytes key, bool before);
+/* The same for a reader, to which a leaf that it can map is not missing. This may verify it. */
+uint64_t sdb__btree_missing_to_read(const struct btree *tree, struct bytes key, bool before);
 /* Waits for what is in flight: nothing is held any more but memory. */
 void sdb__btree_ahead_stop(struct btree_ahead *ahead);
 void sdb__btree_ahead_done(struct btree_ahead *ahead);

@@ -25,6 +25,7 @@
 #include <string.h>
 
 #include "engine/base/mem.h"
+#include "engine/pager/mapped_read.h"
 #include "engine/pager/uncached.h"
 #include "index/btree/btree_inner.h"
 
@@ -97,17 +98,47 @@ static void find_leaves(const struct btree *tree, struct bytes key, bool before,
     } while (add_children(tree, &seen, key, before, a, room, &key) && a->count <= a->window);
 }
 
-uint64_t sdb__btree_missing(const struct btree *tree, struct bytes key, bool before)
+static uint64_t find_missing(const struct btree *tree, struct bytes key, bool before,
+                             bool *out_is_leaf)
 {
     struct optimistic seen;
     uint64_t id;
     struct node n;
 
-    if (!sdb__btree_see_inner(tree, key, before, &id, &seen)) return id;
+    *out_is_leaf = sdb__btree_see_inner(tree, key, before, &id, &seen);
+    if (!*out_is_leaf) return id;
     n = seen_node(tree, &seen);
     id = node_child(n, sdb__node_route(n, key, before));
     return sdb__optimistic_holds(tree->pager, &seen) && !sdb__pager_is_here(tree->pager, id)
                ? id : PAGE_NONE;
+}
+
+uint64_t sdb__btree_missing(const struct btree *tree, struct bytes key, bool before)
+{
+    bool is_leaf;
+
+    return find_missing(tree, key, before, &is_leaf);
+}
+
+uint64_t sdb__btree_missing_to_read(const struct btree *tree, struct bytes key, bool before)
+{
+    struct optimistic seen;
+    bool is_leaf;
+    const uint64_t id = find_missing(tree, key, before, &is_leaf);
+
+    return id != PAGE_NONE && is_leaf && mapped_look(tree->pager, id, &seen) ? PAGE_NONE : id;
+}
+
+/* Begins to read the listed pages that cannot be mapped. The kernel reads ahead in a mapping. */
+static unsigned begin_reads(struct pager *pager, struct btree_ahead *a)
+{
+    uint64_t ids[IDS_MOST];
+    struct optimistic seen;
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < a->count; i++)
+        if (!mapped_look(pager, a->ids[i], &seen)) ids[count++] = a->ids[i];
+    return sdb__readahead_begin(&a->pages, ids, count);
 }
 
 /* Begins to read what is absent of the next leaves, and says when to look again. */
@@ -121,7 +152,7 @@ static void look(const struct btree *tree, struct bytes key, bool before, struct
     if (!a->ids) a->ids = sdb__mem_alloc(a->allocator, IDS_MOST * sizeof *a->ids);
     if (!a->ids) return; /* without memory nothing is read ahead */
     find_leaves(tree, key, before, a);
-    begun = sdb__readahead_begin(&a->pages, a->ids, a->count) > 0 || a->pages.flying;
+    begun = begin_reads(tree->pager, a) > 0 || a->pages.flying;
     a->look_at = a->steps + (begun ? a->count / 2 : a->count) + !a->count;
     a->window = 2 * a->window < most ? 2 * a->window : most;
 }

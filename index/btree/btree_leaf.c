@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * btree_leaf.c: leaves copied out for reading in order.
+ * btree_leaf.c: leaves copied out, or pinned in the file's mapping, for reading in order.
  *
  * Idea: copying a page costs less than looking after each of its keys alone, and what was copied
  * stays as it was for as long as the reader likes. Who may want a few keys only copies their cells,
@@ -17,6 +17,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/mapped_read.h"
 #include "engine/pager/uncached.h"
 #include "index/btree/btree_inner.h"
 
@@ -34,6 +35,7 @@ static sdb_status prepare(const struct btree *tree, struct btree_leaf *leaf, str
 {
     uint32_t page_size = sdb__pager_page_size(tree->pager);
 
+    sdb__btree_leaf_unpin(leaf);
     if (!leaf->page) {
         leaf->page = sdb__mem_alloc(leaf->allocator, page_size + LEAF_SLACK);
         if (!leaf->page) return SDB_NOMEM;
@@ -73,16 +75,24 @@ static unsigned cells_left(const struct btree_leaf *leaf, bool before, unsigned 
  * Before the key is looked for: that waits for one of them, as long as for all together. The page
  * may be torn.
  */
-static void ask_for_cells(struct node n, struct bytes key, bool before, unsigned most)
+static void ask_for_cells(struct node n, unsigned slot, bool before, unsigned most)
 {
-    unsigned count = node_count(n), slot = sdb__node_guess(n, key);
-    unsigned left = before ? slot : count - slot, ask = most < ASKED ? ASKED : most;
-    unsigned from, to;
+    unsigned count = node_count(n);
+    unsigned left = before ? slot : slot < count ? count - slot : 0;
+    unsigned ask = most < ASKED ? ASKED : most, from, to;
 
     if (ask > left) ask = left;
     from = before ? slot - ask : slot;
     to = before && slot < count ? slot + 1 : from + ask; /* with the one that is compared */
     for (unsigned i = from; i < to; i++) node_ask(n, i);
+}
+
+void sdb__btree_leaf_prefetch(const struct btree_leaf *leaf, unsigned slot, bool before)
+{
+    const struct node source = {(uint8_t *)(uintptr_t)leaf->source.data, leaf->node.size};
+
+    if (leaf->source.id != PAGE_NONE && (leaf->pin || (leaf->source.word & WORD_FRAME_MASK)))
+        ask_for_cells(source, slot, before, ASKED);
 }
 
 /* Adds at most `most` cells on one side to those that were copied. */
@@ -112,6 +122,7 @@ static bool copy_part(struct btree_leaf *leaf, const uint8_t *data, bool before,
     memcpy(leaf->page, data, slots);
     memcpy(leaf->page + n.size - fences, data + n.size - fences, fences);
     if (node_count(leaf->node) != count) return false; /* what follows stays within the copy */
+    leaf->prefix = (struct bytes){node_lower(leaf->node).data, node_prefix_size(leaf->node)};
     leaf->from = leaf->to = leaf->slot;
     return copy_cells(leaf, data, before, most);
 }
@@ -119,8 +130,47 @@ static bool copy_part(struct btree_leaf *leaf, const uint8_t *data, bool before,
 static void copy_whole(struct btree_leaf *leaf, const uint8_t *data)
 {
     if (data != leaf->page) memcpy(leaf->page, data, leaf->node.size);
+    leaf->prefix = (struct bytes){node_lower(leaf->node).data, node_prefix_size(leaf->node)};
     leaf->from = 0;
     leaf->to = node_count(leaf->node);
+}
+
+/* Whether LEAF_SLACK bytes from the start of each cell lie within a verified page. */
+static bool has_slack(struct node n)
+{
+    if (node_fence_bytes(n) + NODE_VALUE_HEAD >= LEAF_SLACK) return true;
+    for (unsigned i = 0; i < node_count(n); i++)
+        if (node_suffix(n, i).data + LEAF_SLACK > n.data + n.size) return false;
+    return true;
+}
+
+/* Reads a mapped leaf in place, if that is possible. `seen` must be validated afterwards. */
+static bool pin_whole(const struct btree *tree, const struct optimistic *seen,
+                      struct btree_leaf *leaf)
+{
+    leaf->pin = mapped_pin_page(tree->pager, seen);
+    if (!leaf->pin) return false;
+    const struct node n = {(uint8_t *)(uintptr_t)mapped_data(tree->pager, leaf->pin),
+                           leaf->node.size};
+
+    if (!has_slack(n)) {
+        mapped_unpin(&leaf->pin);
+        return false;
+    }
+    leaf->node = n;
+    leaf->prefix = (struct bytes){memcpy(leaf->page, node_lower(n).data, node_prefix_size(n)),
+                                  node_prefix_size(n)};
+    leaf->from = 0;
+    leaf->to = node_count(n);
+    return true;
+}
+
+void sdb__btree_leaf_unpin(struct btree_leaf *leaf)
+{
+    if (!leaf->pin) return;
+    mapped_unpin(&leaf->pin);
+    leaf->node.data = leaf->page;
+    leaf->from = leaf->to = 0;
 }
 
 /* One try at reading the leaf of a tree without layers on the way. False: it changed meanwhile. */
@@ -139,11 +189,13 @@ static bool try_read(const struct btree *tree, struct btree_place place, struct 
         return false;
     n = seen_node(tree, &seen);
     if (seen.data == leaf->page) most = 0; /* it was read into the copy */
-    if (most) ask_for_cells(n, here, before, most);
+    const bool is_mapped = !(seen.word & WORD_FRAME_MASK) && seen.data != leaf->page;
+
+    if (most) ask_for_cells(n, sdb__node_guess(n, here), before, most);
     leaf->slot = sdb__node_search(n, place.end ? here : place.key, &leaf->found);
-    if (!most)
+    if (is_mapped ? !pin_whole(tree, &seen, leaf) : !most)
         copy_whole(leaf, seen.data);
-    else if (!copy_part(leaf, seen.data, before, most))
+    else if (!is_mapped && !copy_part(leaf, seen.data, before, most))
         return false;
     if (!sdb__optimistic_holds(tree->pager, &seen)) return false;
     leaf->source = seen;
@@ -261,6 +313,7 @@ bool sdb__btree_leaf_before(const struct btree_leaf *leaf, uint8_t *to,
 void sdb__btree_leaf_done(struct btree_leaf *leaf)
 {
     if (!leaf->allocator) return;
+    sdb__btree_leaf_unpin(leaf);
     sdb__mem_free(leaf->allocator, leaf->page);
     sdb__mem_free(leaf->allocator, leaf->outer);
     *leaf = (struct btree_leaf){.allocator = leaf->allocator};

@@ -19,13 +19,14 @@
 #include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/mapped_read.h"
 #include "index/btree/btree_inner.h"
 
 enum { TRIES = 16, INLINE_MOST = 0x3fff, COPIED_MOST = 4096, NO_GUESS = UINT16_MAX };
 enum { STEP_MOST = 8 }; /* between keys that are taken for neighbours */
 enum { GLANCED_MOST = 16384 }; /* bytes of a page that is read to the stack */
 
-/* What becomes of a page that is not in memory. Without either it is brought in. */
+/* What becomes of a page that is neither cached nor mapped. Without either it is brought in. */
 struct absent {
     uint64_t *missing; /* it is named here, and the descent ends */
     uint8_t *room;     /* a leaf may be read there, past the cache (sdb__optimistic_glance) */
@@ -34,13 +35,19 @@ struct absent {
 static bool look_at_absent(const struct btree *tree, uint64_t id, const struct optimistic *parent,
                            struct absent absent, struct optimistic *out)
 {
+    const bool is_leaf = parent && node_level(seen_node(tree, parent)) == 1;
+
     if (parent && !sdb__optimistic_holds(tree->pager, parent)) return false;
+    if (is_leaf && (absent.missing ? mapped_look_verified(tree->pager, id, out)
+                                   : mapped_look(tree->pager, id, out))) {
+        resident_ask(resident_of(tree->pager), out->data);
+        return true;
+    }
     if (absent.missing) {
         *absent.missing = id;
         return false;
     }
-    if (absent.room && parent && node_level(seen_node(tree, parent)) == 1 &&
-        sdb__optimistic_glance(tree->pager, id, absent.room, out))
+    if (absent.room && is_leaf && sdb__optimistic_glance(tree->pager, id, absent.room, out))
         return true;
     return sdb__optimistic_fetch(tree->pager, id) == SDB_OK &&
            sdb__optimistic_begin(tree->pager, id, out);
@@ -276,22 +283,41 @@ enum btree_step sdb__btree_get_step(const struct btree *tree, struct bytes key,
 
 /* ---- several keys ------------------------------------------------------------------------- */
 
-bool sdb__btree_see_below(const struct btree *tree, struct bytes key, struct optimistic *parent,
-                          struct optimistic *out_leaf)
+/* The id of the key's leaf, if *parent holds afterwards; or PAGE_NONE. */
+static INLINE uint64_t leaf_below(const struct btree *tree, struct bytes key,
+                                  struct optimistic *parent)
 {
     uint64_t missing;
     struct node n;
 
-    if (key.size > btree_key_most(sdb__pager_page_size(tree->pager))) return false;
+    if (key.size > btree_key_most(sdb__pager_page_size(tree->pager))) return PAGE_NONE;
     if ((parent->id == PAGE_NONE || !sdb__btree_holds(seen_node(tree, parent), key, false)) &&
         !sdb__btree_see_inner(tree, key, false, &missing, parent)) {
         parent->id = PAGE_NONE;
-        return false;
+        return PAGE_NONE;
     }
     n = seen_node(tree, parent);
-    return sdb__optimistic_begin(tree->pager, node_child(n, sdb__node_route(n, key, false)),
-                                 out_leaf) &&
+    return node_child(n, sdb__node_route(n, key, false));
+}
+
+bool sdb__btree_see_below(const struct btree *tree, struct bytes key, struct optimistic *parent,
+                          struct optimistic *out_leaf)
+{
+    return sdb__optimistic_begin(tree->pager, leaf_below(tree, key, parent), out_leaf) &&
            sdb__optimistic_holds(tree->pager, parent);
+}
+
+/* The same for a reader, which can also use a mapped leaf. */
+static bool read_below(const struct btree *tree, struct bytes key, struct optimistic *parent,
+                       struct optimistic *out_leaf)
+{
+    const uint64_t id = leaf_below(tree, key, parent);
+
+    if (!sdb__optimistic_look(tree->pager, id, out_leaf) &&
+        !mapped_look_verified(tree->pager, id, out_leaf))
+        return false;
+    resident_ask(resident_of(tree->pager), out_leaf->data);
+    return sdb__optimistic_holds(tree->pager, parent);
 }
 
 /*
@@ -341,14 +367,14 @@ void sdb__btree_expect_keys(const struct btree *tree, const struct bytes *keys, 
     for (; seen < count; seen++) { /* the slot keeps the step meanwhile */
         out_places[seen].slot = step_to(keys, seen);
         if (!out_places[seen].slot &&
-            !sdb__btree_see_below(tree, keys[seen], &parent, &out_places[seen].leaf))
+            !read_below(tree, keys[seen], &parent, &out_places[seen].leaf))
             break;
     }
     for (unsigned i = 0; i < seen; i++) {
         struct btree_expected *place = &out_places[i];
 
         if (place->slot && follow(tree, place, place->slot)) continue;
-        if (!place->slot || sdb__btree_see_below(tree, keys[i], &parent, &place->leaf))
+        if (!place->slot || read_below(tree, keys[i], &parent, &place->leaf))
             guess_slot(tree, keys[i], place);
         else
             place->leaf.id = PAGE_NONE;

@@ -32,6 +32,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
+#include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/schema/session_calls.h"
 
 enum { TEMPORARY_CACHE = 16 * 1024 * 1024 }; /* bytes of pages at hand; the rest is packed away */
@@ -187,7 +188,7 @@ static const struct handle_state_type sql_counters_type = {.size = sizeof(struct
  * only the first one knows that nobody is, and only of the keyspaces from before it came. What
  * became of those is in a schema that is read afterwards.
  */
-static sdb_status enter(struct sdb_sql *sql, int place)
+static sdb_status enter(struct sdb_sql *sql, int place, uint64_t mmap_bytes)
 {
     struct database *d = &sql->databases[place];
     const sdb_sql_options *o = &sql->options;
@@ -200,6 +201,7 @@ static sdb_status enter(struct sdb_sql *sql, int place)
     d->counters = counters;
     TRY(sdb__cache_request(d->db, d->cache_bytes));
     d->has_cache_request = true;
+    TRY(sdb__session_set_mmap(sql, place, mmap_bytes));
     d->is_readonly = sdb__db_is_readonly(d->db) ||
                      (asks && o->reads_only && o->reads_only(o->context, d->db));
     d->is_counted = !d->is_readonly;
@@ -237,6 +239,7 @@ static void undo_enter(struct sdb_sql *sql, const struct database *d)
         sdb__keyspace_holds_end(&s->keyspaces, d->db, false);
     if (d->is_counted) atomic_fetch_sub(&d->counters->writers, 1);
     if (d->has_cache_request) sdb__cache_withdraw(d->db, d->cache_bytes);
+    ASIDE(sdb__mmap_request(d->db, d->mmap_bytes, 0));
 }
 
 /* Closes a database, and frees its place. */
@@ -263,7 +266,7 @@ sdb_status sdb__databases_begin(struct sdb_sql *sql, sdb_db *db)
     sdb_status status = take_place(sql, DATABASE_MAIN, "main", db);
 
     if (status == SDB_OK) status = take_place(sql, DATABASE_TEMP, "temp", NULL);
-    if (status == SDB_OK) status = enter(sql, DATABASE_MAIN);
+    if (status == SDB_OK) status = enter(sql, DATABASE_MAIN, 0);
     if (status != SDB_OK) sdb__databases_end(sql);
     return status;
 }
@@ -288,7 +291,7 @@ sdb_status sdb__attach_temporary(struct sdb_sql *sql)
     if (sql->databases[DATABASE_TEMP].db) return join(sql, DATABASE_TEMP);
     TRY(open_memory(main_key(sql), TEMPORARY_CACHE, &db));
     sql->databases[DATABASE_TEMP].db = db;
-    status = enter(sql, DATABASE_TEMP);
+    status = enter(sql, DATABASE_TEMP, 0);
     if (status == SDB_OK) return SDB_OK;
     ASIDE(leave(sql, DATABASE_TEMP));
     return take_place(sql, DATABASE_TEMP, "temp", NULL) == SDB_OK ? status : SDB_NOMEM;
@@ -345,7 +348,7 @@ static sdb_status attach_database(struct sdb_sql *sql, const char *path, const c
                           sql->databases[i].name);
     sql->databases[place].db = db;
     if (status == SDB_OK) status = take_place(sql, place, name, db);
-    if (status == SDB_OK) status = enter(sql, place);
+    if (status == SDB_OK) status = enter(sql, place, sql->mmap_bytes);
     if (status != SDB_OK) ASIDE(leave(sql, place));
     return status;
 }
@@ -403,7 +406,7 @@ sdb_status sdb_sql_replace(sdb_sql *sql, const char *database, sdb_db *db)
     session_expire_plans(sql);
     *d = (struct database){.name = old.name, .db = db, .durability = old.durability,
                            .is_extra = old.is_extra, .cache_bytes = old.cache_bytes};
-    status = enter(sql, place);
+    status = enter(sql, place, old.mmap_bytes);
     if (status != SDB_OK) {
         const struct database refused = *d;
 

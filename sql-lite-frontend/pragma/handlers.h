@@ -7,6 +7,7 @@
 
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/parse/ast.h"
+#include "engine/base/status.h"
 #include "sql-lite-frontend/schema/connection.h"
 
 struct pragma;
@@ -62,5 +63,14 @@ SDB_MUST_USE sdb_status sdb__set_row_order(struct sdb_sql *sql, const struct sta
 
 /* Fails for a pragma that gives a key (safety_settings.c). */
 SDB_MUST_USE sdb_status sdb__refuse_key_pragma(const struct statement *pragma);
+
+static inline sdb_status no_database(const struct statement *pragma)
+{
+    return FAIL(SDB_INVALID, "unknown database %s", pragma->schema);
+}
+
+/* PRAGMA mmap_size (resource_settings.c) */
+struct value sdb__tell_mmap(const struct asking *a);
+SDB_MUST_USE sdb_status sdb__set_mmap(struct sdb_sql *sql, const struct statement *pragma);
 
 #endif

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* resource_settings.c: PRAGMA cache_size, shrink_memory and locking_mode. */
+/* resource_settings.c: PRAGMA cache_size, mmap_size, shrink_memory and locking_mode. */
 #include "engine/base/status.h"
 #include "engine/legacy/behaviors.h"
 #include "index/kv/core/cache_size.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/turns.h"
+#include "sql-lite-frontend/pragma/handlers.h"
 #include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/schema/session_calls.h"
 
@@ -34,6 +35,36 @@ sdb_status sdb__session_set_cache(struct sdb_sql *sql, int place, int64_t size)
     }
     sql->cache_size = is_valid ? size : 0;
     return SDB_OK;
+}
+
+sdb_status sdb__session_set_mmap(struct sdb_sql *sql, int place, uint64_t bytes)
+{
+    if (place == DATABASE_ANY) {
+        EACH_DATABASE(i) TRY(sdb__session_set_mmap(sql, i, bytes));
+        sql->mmap_bytes = bytes;
+    } else if (sql->databases[place].db) {
+        TRY(sdb__mmap_request(sql->databases[place].db, sql->databases[place].mmap_bytes, bytes));
+        sql->databases[place].mmap_bytes = bytes;
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__set_mmap(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const int place = sdb__schema_database(sql->schema, pragma->schema);
+    const int64_t bytes = number_of(pragma->expr, 0);
+
+    if (place == DATABASES_MOST) return no_database(pragma);
+    if (legacy(sql, LEGACY_IGNORED_MMAP_SIZE)) return SDB_OK;
+    return sdb__session_set_mmap(sql, place, bytes > 0 ? (uint64_t)bytes : 0);
+}
+
+struct value sdb__tell_mmap(const struct asking *a)
+{
+    const sdb_db *db = a->database->db;
+    const uint64_t bytes = db ? sdb__mmap_granted(db, a->database->mmap_bytes) : 0;
+
+    return value_int(bytes < INT64_MAX ? (int64_t)bytes : INT64_MAX);
 }
 
 void sdb__session_release_memory(struct sdb_sql *sql)

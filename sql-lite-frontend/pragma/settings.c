@@ -164,11 +164,6 @@ static int place_of(const struct sdb_sql *sql, const struct statement *pragma)
     return pragma->schema ? sdb__schema_database(sql->schema, pragma->schema) : DATABASE_MAIN;
 }
 
-static sdb_status no_database(const struct statement *pragma)
-{
-    return FAIL(SDB_INVALID, "unknown database %s", pragma->schema);
-}
-
 /* Outside of a transaction it is a commit of its own, as durable as the connection wants them. */
 static sdb_status put_setting(struct sdb_sql *sql, int place, const char *name, uint64_t number)
 {
@@ -521,7 +516,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(loading_dump, WHEN_RUN, .tell = tell_loading_dump, .set = set_loading_dump)                  \
     X(locking_mode, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_locking, .set = set_locking)    \
     X(max_page_count, OF_DATABASE | ANSWERS, .tell = tell_quota, .set = set_quota)                 \
-    X(mmap_size, ANSWERS, FIXED(0))                                                                \
+    X(mmap_size, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = sdb__tell_mmap, .set = sdb__set_mmap)   \
     X(module_list, LISTS, .tell = NULL)                                                            \
     X(page_count, OF_DATABASE, FIGURE(PAGES))                                                      \
     X(page_size, OF_DATABASE, FIGURE(PAGE_BYTES))                                                  \

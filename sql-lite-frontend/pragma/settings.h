@@ -7,6 +7,8 @@
 
 /* PRAGMA cache_size. `place` is DATABASES_MOST if it names no database. */
 SDB_MUST_USE sdb_status sdb__session_set_cache(struct sdb_sql *sql, int place, int64_t size);
+/* PRAGMA mmap_size. DATABASE_ANY means all databases, also those that are attached later. */
+SDB_MUST_USE sdb_status sdb__session_set_mmap(struct sdb_sql *sql, int place, uint64_t bytes);
 /* PRAGMA shrink_memory: frees cached plans, spare blocks, and the pages of its databases. */
 void sdb__session_release_memory(struct sdb_sql *sql);
 /* One of them, of that database; 0: it has not been set (func_verify.c). */

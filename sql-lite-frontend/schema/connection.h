@@ -183,6 +183,7 @@ struct sdb_sql {
     struct pending_checks pending;
     struct sequence_counter **counters; /* of the running statement (dml/sequences.c), or NULL */
     int64_t cache_size;        /* as PRAGMA was told; 0: it was not */
+    uint64_t mmap_bytes;       /* PRAGMA mmap_size, for databases that are attached later */
     bool cache_spill;          /* changes beyond that go to the file before the commit */
     bool has_quota;            /* one of its databases was given a `pages_most` */
     struct sql_pragmas pragmas;

@@ -336,6 +336,7 @@ struct database {
     bool has_two_phase;      /* the connection has prepared a transaction, or finished one */
     sdb_durability durability; /* that it stands for; DEFAULT: it was told nothing */
     uint64_t cache_bytes; /* its request for PRAGMA cache_size (cache_size.h) */
+    uint64_t mmap_bytes;  /* and for PRAGMA mmap_size (mmap_size.h) */
     bool has_cache_request;
     uint32_t pages_most; /* PRAGMA max_page_count; 0: it was told nothing */
     uint64_t own_commits;  /* of sdb__db_data_version: the connection's */

@@ -5,6 +5,8 @@
 #include <sdb/access.h>
 #include <sdb/function.h>
 
+#include "engine/io/file_view.h"
+#include "engine/pager/mapped_read.h"
 #include "tests/lib/sparing.h"
 #include "tests/sql/sql_memory.h"
 
@@ -331,6 +333,45 @@ START_TEST(fp_digits_does_not_change_stored_results)
 }
 END_TEST
 
+static void expect_mmap_size(sdb_sql *of, const char *text, bool can_map, const char *wanted)
+{
+    ck_assert_str_eq(sql_rows(of, text), can_map ? wanted : "0");
+}
+
+START_TEST(the_largest_mmap_size_of_an_open_connection_counts)
+{
+    sdb_options with_limit = SDB_OPTIONS_INIT;
+    struct kv_folder folder;
+    sdb_sql *first, *second;
+    char attach[320];
+    sdb_db *file;
+
+    kv_folder_make(&folder);
+    with_limit.mmap_bytes = 100;
+    OK(sdb_open(kv_in(&folder, "main"), &with_limit, &file));
+    OK(sdb_sql_open(file, NULL, &first));
+    OK(sdb_sql_open(file, NULL, &second));
+    const bool can_map = sdb__file_view_is_possible(file->file);
+
+    expect_mmap_size(first, "PRAGMA mmap_size = 5000", can_map, "5000");
+    expect_mmap_size(second, "PRAGMA mmap_size", can_map, "100");
+    expect_mmap_size(second, "PRAGMA main.mmap_size = 3000", can_map, "3000");
+    ck_assert_uint_eq(pager_mmap_limit(file->pager), can_map ? 5000 : 0);
+    (void)snprintf(attach, sizeof attach, "ATTACH '%s' AS a; PRAGMA a.mmap_size",
+                   kv_in(&folder, "attached"));
+    expect_mmap_size(first, attach, can_map, "5000");
+    sdb_sql_close(first);
+    ck_assert_uint_eq(pager_mmap_limit(file->pager), can_map ? 3000 : 0);
+    expect_mmap_size(second, "PRAGMA mmap_size = -1", can_map, "100");
+    sdb__cache_keep_default(file);
+    expect_mmap_size(second, "PRAGMA mmap_size = 7000", can_map, "100");
+    ck_assert_uint_eq(pager_mmap_limit(file->pager), can_map ? 100 : 0);
+    sdb_sql_close(second);
+    OK(sdb_close(file));
+    kv_folder_remove(&folder);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pragmas");
@@ -342,6 +383,7 @@ int main(void)
     tcase_add_test(cases, data_version_is_as_old_as_the_rows_that_are_seen);
     tcase_add_test(cases, what_cannot_be_obeyed_is_not_echoed);
     tcase_add_loop_test(cases, the_log_is_told_as_the_database_was_opened, 0, 2);
+    tcase_add_test(cases, the_largest_mmap_size_of_an_open_connection_counts);
     tcase_add_test(cases, what_is_listed_is_there);
     tcase_add_test(cases, what_a_program_defines_is_listed_while_it_is_there);
     tcase_add_test(cases, compile_options_have_the_limits_that_hold);

@@ -199,6 +199,7 @@ static const struct fact facts[] = {
     FACT(archive_outages, "archive outages", UNIT_NUMBER),
     FACT(pages, "tree pages", UNIT_NUMBER),
     FACT(extents, "large values", UNIT_NUMBER),
+    FACT(mapped_bytes, "mapped for reading", UNIT_BYTES),
     FACT(cache_bytes, "cache in use", UNIT_BYTES),
     FACT(cache_limit_bytes, "cache limit", UNIT_BYTES),
     TITLED(cache_other_bytes, "page map, tables", "cache metadata", UNIT_BYTES),

@@ -64,6 +64,8 @@ static const struct tool_option table[OPTION_TOTAL] = {
     [OPTION_DURABILITY] = {"durability", "full|group|none",
                            .help = "commit durability level (default full)"},
     [OPTION_CACHE] = {"cache", "SIZE", .help = "page cache size, such as 64M or 2G (default 256M)"},
+    [OPTION_MMAP_SIZE] = {"mmap-size", "SIZE",
+                          .help = "map up to SIZE of the file for reading (default 0)"},
     [OPTION_TXN_MEMORY] = {"txn-memory", "SIZE",
                            .help = "memory per transaction before it spills to disk (default 64M)"},
     [OPTION_LOG_COMPRESSION] = {"log-compression", "none|lz4",
@@ -517,6 +519,7 @@ int args_opening(struct tool *tool, const struct args *args)
         if (choice < 0) return STATUS_MISUSED;
         options->log_compression = (sdb_compression)choice;
     }
+    if (take_size(tool, args, OPTION_MMAP_SIZE, &options->mmap_bytes)) return STATUS_MISUSED;
     if (take_size(tool, args, OPTION_CACHE, &options->cache_bytes)) return STATUS_MISUSED;
     if (args_has(args, OPTION_CACHE) &&
         options->cache_bytes / (uint64_t)sysconf(_SC_PAGESIZE) > (uint64_t)sysconf(_SC_PHYS_PAGES))

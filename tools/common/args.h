@@ -59,6 +59,7 @@ enum option_id {
     OPTION_JSON,
     OPTION_DURABILITY,
     OPTION_CACHE,
+    OPTION_MMAP_SIZE,
     OPTION_TXN_MEMORY,
     OPTION_LOG_COMPRESSION,
     OPTION_PAGE_SIZE,
@@ -126,7 +127,7 @@ _Static_assert(OPTION_TOTAL <= 128, "an option_set has one bit for each option")
 #define ACCEPT_OPENING                                                                             \
     (ACCEPT(DURABILITY) | ACCEPT(CACHE) | ACCEPT(TXN_MEMORY) | ACCEPT(LOG_COMPRESSION) |           \
      ACCEPT(PAGE_SIZE) | ACCEPT(READONLY) | ACCEPT(DISCARD_LOG) | ACCEPT(BACKEND) |                \
-     ACCEPT(ARCHIVE) | ACCEPT(KEY_FILE) | ACCEPT(NO_LOG))
+     ACCEPT(ARCHIVE) | ACCEPT(KEY_FILE) | ACCEPT(NO_LOG) | ACCEPT(MMAP_SIZE))
 /* The same for what makes no database. */
 #define ACCEPT_READING (ACCEPT_OPENING & ~ACCEPT(PAGE_SIZE) & ~ACCEPT(NO_LOG))
 #define ACCEPT_RANGE   (ACCEPT(PREFIX) | ACCEPT(FROM) | ACCEPT(TO))

@@ -66,6 +66,7 @@ function readSettings(source, options) {
     compatibility: given.compatibility ?? null,
     backend: check.choice(given.backend ?? 'auto', 'the option "backend"', BACKENDS),
     noLog: check.flag(given, 'noLog'),
+    mmapSize: check.count(given.mmapSize ?? 0, 'the option "mmapSize"'),
     manualTransactions: check.flag(given, 'manualTransactions', true),
     mustExist: check.flag(given, 'fileMustExist'),
     fileAccess: !('fileAccess' in given) || check.flag(given, 'fileAccess'),
@@ -108,6 +109,7 @@ class Database {
         settings.key, Number(settings.noLog), settings.backend);
       const warning = !settings.image && connection.call(Op.checkArchive).string();
       if (warning) process.emitWarning(warning, { code: 'SDB_NOT_ARCHIVED' });
+      if (settings.mmapSize) connection.call(Op.exec, `PRAGMA mmap_size = ${settings.mmapSize}`);
       if (settings.compatibility !== null) setCompatibility(connection, settings.compatibility);
       if (settings.dialect) setDialect(connection, settings.dialect);
     } catch (error) {

@@ -119,6 +119,13 @@ test('the option backend overrides the environment, also for attached files', t 
   throws(() => new Database(newPath(), { backend: /** @type {any} */ ('aio') }), /"backend"/);
 });
 
+test('the option mmapSize is the pragma', t => {
+  const file = newPath(), mapped = open(t, file, { mmapSize: 2 ** 40 }), plain = open(t, file);
+  deepEqual(plain.pragma('mmap_size'), [{ mmap_size: 0 }]);
+  deepEqual(mapped.pragma('mmap_size'), plain.pragma(`mmap_size = ${2 ** 40}`));
+  throws(() => new Database(file, { mmapSize: -1 }), /"mmapSize"/);
+});
+
 test('the option noLog holds for all writers of a file', t => {
   const file = newPath(), db = new Database(file, { noLog: true });
   db.exec('CREATE TABLE t(a); INSERT INTO t VALUES (1)');

@@ -13,7 +13,8 @@ def connect(
     cached_statements: int = 128, uri: bool = False, *,
     autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
     file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
-    compatibility: str | None = None, backend: str = "auto", no_log: bool = False, **extra: Any,
+    compatibility: str | None = None, backend: str = "auto", no_log: bool = False,
+    mmap_size: int = 0, **extra: Any,
 ) -> Connection:
     """Open or create a database file, or ":memory:". The arguments are those of sqlite3.connect.
 
@@ -26,6 +27,7 @@ def connect(
     `backend="posix"` makes no io_uring system call, for a sandbox that forbids them.
     `no_log` writes no log, for loads and caches: a crash loses the commits since the last
     checkpoint, and no other process can open the file.
+    `mmap_size` reads up to so many bytes of the file through a memory mapping.
     """
     for name, value, default in (
         ("timeout", timeout, 5.0),
@@ -42,6 +44,7 @@ def connect(
         ("compatibility", compatibility, None),
         ("backend", backend, "auto"),
         ("no_log", no_log, False),
+        ("mmap_size", mmap_size, 0),
     ):
         if value != default:  # a factory need not accept every option
             extra[name] = value

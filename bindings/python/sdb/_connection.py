@@ -65,7 +65,10 @@ class Connection(_native.Connection):
         autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
         file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
         compatibility: str | None = None, backend: str = "auto", no_log: bool = False,
+        mmap_size: int = 0,
     ) -> None:
+        if not isinstance(mmap_size, int) or not 0 <= mmap_size < 2**63:
+            raise ValueError(f"mmap_size must be an integer from 0 to 2**63 - 1, got {mmap_size!r}")
         if backend not in ("auto", "io_uring", "posix"):
             raise ValueError(f"backend must be 'auto', 'io_uring' or 'posix', got {backend!r}")
         if dialect not in (None, "sqlite", "standard"):
@@ -84,6 +87,8 @@ class Connection(_native.Connection):
             if key is not None:
                 self._unlock(key)
             _native.check_archive(self)
+            if mmap_size:
+                _services.read(self, f"PRAGMA mmap_size = {mmap_size:d}")
             if compatibility is not None:
                 self._legacy = _services.set_compatibility(self, compatibility)
                 self._binds_untyped = "untyped_parameters" in self._legacy

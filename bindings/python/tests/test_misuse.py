@@ -48,6 +48,18 @@ class MisuseTest(DatabaseTest):
         with self.assertRaisesRegex(ValueError, "backend must be"):
             sdb.connect(path, backend="aio")
 
+    def test_mmap_size_is_the_pragma(self) -> None:
+        path = self.path + ".other"
+        mapped, plain = sdb.connect(path, mmap_size=2**40), sdb.connect(path)
+        self.assertEqual(plain.execute("PRAGMA mmap_size").fetchall(), [(0,)])
+        self.assertEqual(mapped.execute("PRAGMA mmap_size").fetchall(),
+                         plain.execute(f"PRAGMA mmap_size = {2**40}").fetchall())
+        mapped.close()
+        plain.close()
+        for size in -1, "1; DROP TABLE t", 2**63:
+            with self.assertRaisesRegex(ValueError, "mmap_size must be"):
+                sdb.connect(path, mmap_size=size)
+
     def test_writers_must_agree_on_the_log(self) -> None:
         path = self.path + ".other"
         for key in None, b"k" * 32:

@@ -23,6 +23,7 @@ void sdb__cache_requests_init(sdb_db *db)
 void sdb__cache_requests_done(sdb_db *db)
 {
     sdb__mem_free(db->allocator, db->cache_requests.sizes);
+    sdb__mem_free(db->allocator, db->cache_requests.mmap.sizes);
     (void)pthread_mutex_destroy(&db->cache_requests.lock);
 }
 

@@ -19,6 +19,8 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+#include "index/kv/core/mmap_size.h"
+
 enum { CACHE_DEFAULT_SIZE = 0, CACHE_BYTES_LEAST = 1024 * 1024 };
 
 struct cache_requests {
@@ -26,8 +28,9 @@ struct cache_requests {
     uint64_t *sizes; /* those other than CACHE_DEFAULT_SIZE */
     size_t count, capacity;
     size_t defaults;
-    bool keeps_default;
+    _Atomic bool keeps_default;
     _Atomic uint64_t bytes; /* the result */
+    struct mmap_requests mmap;
 };
 
 void sdb__cache_requests_init(sdb_db *db);
@@ -36,7 +39,7 @@ void sdb__cache_requests_done(sdb_db *db);
 /* Cannot fail for CACHE_DEFAULT_SIZE. */
 SDB_MUST_USE sdb_status sdb__cache_request(sdb_db *db, uint64_t bytes);
 void sdb__cache_withdraw(sdb_db *db, uint64_t bytes);
-/* From now on, connections can neither shrink nor empty the cache. For untrusted SQL. */
+/* From now on, connections cannot shrink or empty the cache, or map the file. For untrusted SQL. */
 void sdb__cache_keep_default(sdb_db *db);
 
 /* options.cache_bytes, or less if the cache has shrunk. Memory beside the cache follows this. */

@@ -88,6 +88,8 @@ static inline bool db_begin_read(sdb_db *db)
 {
     return db->host && sdb__share_begin_read(db);
 }
+/* The part of that which never waits, for a handle that has a host and is not lazy. */
+bool sdb__share_count_mapped_read(sdb_db *db);
 void sdb__share_end_read(sdb_db *db);
 
 /* ---- reading the file beside an owner ----------------------------------------------------- */

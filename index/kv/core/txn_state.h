@@ -5,6 +5,7 @@
 
 #include "engine/base/status.h"
 #include "engine/pager/extent_cache.h"
+#include "engine/pager/mapped_read.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/txn_expiry.h"
 #include "index/kv/core/txn_hook.h"
@@ -22,23 +23,47 @@ struct remote_txn {
     bool has_prepared, is_replicated; /* the database, when it began */
 };
 
-/* The memory of a value that was read: a copy, or else a large value pinned in the cache. */
-struct read_value {
-    struct buffer copy;
-    struct cached_extent *pinned;
+/* A large value that is pinned in the cache or in the file's mapping, or in neither. */
+struct value_pin {
+    struct cached_extent *cached;
+    struct mapped_slot *mapped;
 };
 
-static inline struct bytes read_value_bytes(const struct read_value *value)
+static inline bool value_is_pinned(const struct value_pin *pin)
 {
-    return value->pinned ? (struct bytes){value->pinned->data, value->pinned->size}
-                         : (struct bytes){value->copy.data, value->copy.size};
+    return pin->cached || pin->mapped;
+}
+
+static inline struct bytes pinned_bytes(const sdb_db *db, const struct value_pin *pin)
+{
+    return pin->cached ? (struct bytes){pin->cached->data, pin->cached->size}
+                       : (struct bytes){mapped_data(db->pager, pin->mapped), pin->mapped->size};
+}
+
+static inline void value_unpin(const sdb_allocator *allocator, struct value_pin *pin)
+{
+    if (!value_is_pinned(pin)) return;
+    extent_unpin(allocator, &pin->cached);
+    mapped_unpin(&pin->mapped);
+}
+
+/* The memory of a value that was read: a copy, or else a pinned large value. */
+struct read_value {
+    struct buffer copy;
+    struct value_pin pinned;
+};
+
+static inline struct bytes read_value_bytes(const sdb_db *db, const struct read_value *value)
+{
+    return value_is_pinned(&value->pinned) ? pinned_bytes(db, &value->pinned)
+                                           : (struct bytes){value->copy.data, value->copy.size};
 }
 
 /* Releases the pin, and frees the copy's memory if it has more than `kept_bytes`. */
 static inline void read_value_release(const sdb_allocator *allocator, struct read_value *value,
                                       size_t kept_bytes)
 {
-    extent_unpin(allocator, &value->pinned);
+    value_unpin(allocator, &value->pinned);
     if (value->copy.capacity > kept_bytes) sdb__buffer_done(allocator, &value->copy);
 }
 

@@ -486,6 +486,7 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
         sdb__db_free(db);
         return status;
     }
+    sdb__mmap_follow(db, db);
     sdb__share_ready(db);
     *out_db = db;
     return SDB_OK;

@@ -64,6 +64,7 @@ static void add_pager(sdb_db *db, sdb_stats *s)
     s->page_hits = pager.hits;
     s->page_misses = pager.misses;
     s->pages_read_ahead = pager.read_ahead;
+    s->mapped_bytes = pager.mapped_bytes;
     s->pages_evicted = pager.evicted;
     s->pages_written = pager.written;
     s->named_snapshots = pager.kept;

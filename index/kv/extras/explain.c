@@ -143,7 +143,8 @@ sdb_status sdb_explain(sdb_keyspace *keyspace, sdb_slice key, sdb_step_fn fn, vo
     if (!keyspace || !fn) return FAIL(SDB_INVALID, "sdb_explain: an argument is NULL");
     TRY(sdb__db_alive(keyspace->db));
     TRY(sdb__key_judge(key));
-    if (db_is_guest(keyspace->db)) return sdb__guest_refuse(keyspace->db, "explain a read");
+    if (!sdb__share_stay_local(keyspace->db))
+        return sdb__guest_refuse(keyspace->db, "explain a read");
     e.now_ms = sdb__expiry_now_ms(&keyspace->db->expiry);
     sdb__snapshot_open(keyspace->db, &snapshot);
     status = sdb__keyspace_alive(keyspace);
@@ -151,6 +152,7 @@ sdb_status sdb_explain(sdb_keyspace *keyspace, sdb_slice key, sdb_step_fn fn, vo
         status = keyspace->lsm ? ask_lsm(&e, keyspace->lsm)
                                : ask_tree(&e, "tree", &keyspace->tree);
     sdb__snapshot_close(keyspace->db, &snapshot);
+    db_leave(keyspace->db);
     return status;
 }
 

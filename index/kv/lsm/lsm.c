@@ -287,7 +287,7 @@ uint64_t sdb__lsm_missing(struct lsm *lsm, struct bytes key)
     search.peeks = true;
     while (!found && id == PAGE_NONE &&
            (table = sdb__lsm_next_table(&search, UINT64_MAX, &status)) != NULL) {
-        id = sdb__btree_missing(&table->tree, key, false);
+        id = sdb__btree_missing_to_read(&table->tree, key, false);
         if (id == PAGE_NONE && sdb__btree_get(&table->tree, key, note_found, &found) != SDB_OK)
             break; /* whoever reads it is told */
     }

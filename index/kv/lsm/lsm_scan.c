@@ -170,8 +170,8 @@ static void look_ahead(struct lsm_scan *s, const struct bytes *key)
         source->is_without = is_without(s, source);
         if (source->is_without) continue;
         if (!has_several || !source->run || count == READAHEAD_MOST) continue;
-        source->page = sdb__btree_missing(&source->run->tables[source->table]->tree, *key,
-                                          s->direction < 0);
+        source->page = sdb__btree_missing_to_read(&source->run->tables[source->table]->tree, *key,
+                                                  s->direction < 0);
         if (source->page != PAGE_NONE) ids[count++] = source->page;
     }
     if (count > 1) (void)sdb__readahead_begin(&s->ahead, ids, count);
@@ -455,7 +455,7 @@ void sdb__lsm_scan_rest(struct scan *scan)
 
     scan->leader = NULL;
     sdb__readahead_stop(&s->ahead);
-    for (size_t i = 0; i < s->count; i++) sdb__scan_rest(&s->sources[i].scan);
+    for (size_t i = 0; i < s->capacity; i++) sdb__scan_rest(&s->sources[i].scan);
     if (s->view) sdb__lsm_leave(s->lsm, s->view);
     s->view = NULL;
 }

@@ -41,8 +41,8 @@ static bool may_be_unpublished(const sdb_db *db)
            atomic_load_explicit(&db->quiet, memory_order_acquire);
 }
 
-sdb_status sdb__get_cached(sdb_keyspace *keyspace, sdb_slice key, void *buffer, size_t capacity,
-                           size_t *out_size)
+static sdb_status get_cached(sdb_keyspace *keyspace, sdb_slice key, void *buffer, size_t capacity,
+                             size_t *out_size)
 {
     sdb_db *db = keyspace->db;
     struct copying c;
@@ -61,4 +61,15 @@ sdb_status sdb__get_cached(sdb_keyspace *keyspace, sdb_slice key, void *buffer, 
     if (!c.found) return SDB_NOTFOUND;
     *out_size = c.size;
     return c.size <= capacity ? SDB_OK : SDB_BUSY;
+}
+
+sdb_status sdb__get_cached(sdb_keyspace *keyspace, sdb_slice key, void *buffer, size_t capacity,
+                           size_t *out_size)
+{
+    sdb_db *db = keyspace->db;
+    const bool is_counted = db->host && sdb__share_count_mapped_read(db);
+    const sdb_status status = get_cached(keyspace, key, buffer, capacity, out_size);
+
+    if (is_counted) sdb__share_end_read(db);
+    return status;
 }

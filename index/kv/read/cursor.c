@@ -219,7 +219,7 @@ static sdb_status arrive(sdb_cursor *c, const struct kv_op *op, sdb_slice *out_k
         c->previous = position;
         key = view(&c->key);
     } else if (out_value) {
-        extent_unpin(allocator_of(c), &c->value.pinned);
+        value_unpin(allocator_of(c), &c->value.pinned);
         if (c->omits_large) TRY(sdb__scan_value(&c->scan, NULL, &value));
         if (!c->omits_large || (!value.size && !c->scan.omits_values && !c->scan.remote &&
                                 !sdb__scan_value_is_large(&c->scan)))
@@ -478,11 +478,25 @@ static sdb_status step_on(sdb_cursor *c, bool moved, sdb_slice *out_key, sdb_sli
     return SDB_OK;
 }
 
+static inline bool step_to_mapped(sdb_cursor *c, struct bytes *out_value)
+{
+    const sdb_db *db = c->txn->db;
+    struct mapped_slot *pin =
+        pager_mmap_limit(db->pager) ? sdb__scan_step_mapped(&c->scan, c->direction < 0) : NULL;
+
+    if (!pin) return false;
+    value_unpin(db->allocator, &c->value.pinned);
+    c->value.pinned.mapped = pin;
+    *out_value = pinned_bytes(db, &c->value.pinned);
+    return true;
+}
+
 /* One step of the scan, on which the cursor stands and which alone has entries. */
 static sdb_status step(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_value)
 {
     struct bytes value;
-    bool moved = sdb__scan_step(&c->scan, c->direction < 0, &value);
+    bool moved = sdb__scan_step(&c->scan, c->direction < 0, &value) ||
+                 (out_value && !c->omits_large && step_to_mapped(c, &value));
 
     if (!moved || cursor_is_outside(c, view(&c->scan.key)) || c->txn->reads.active)
         return step_on(c, moved, out_key, out_value);
@@ -549,6 +563,16 @@ sdb_status sdb_cursor_seek_back(sdb_cursor *c, sdb_slice key, sdb_slice *out_key
     return backward_from(c, &target, out_key, out_value);
 }
 
+/* Reverses the direction without a seek, if the cursor stands on the scan and that can turn. */
+static void turn(sdb_cursor *c)
+{
+    if (!c->on_scan || writes_may_change(&c->txn->writes, c->keyspace->tree.id) ||
+        !sdb__scan_turn(&c->scan))
+        return;
+    c->direction = -c->direction;
+    c->own.is_set = false;
+}
+
 static __attribute__((noinline)) sdb_status move_next(sdb_cursor *c, sdb_slice *out_key,
                                                       sdb_slice *out_value)
 {
@@ -559,6 +583,7 @@ static __attribute__((noinline)) sdb_status move_next(sdb_cursor *c, sdb_slice *
     if (c->where == AT_START || c->where == BEFORE_FIRST)
         return sdb_cursor_first(c, out_key, out_value);
     if (c->where == BEHIND_LAST) return SDB_END;
+    if (c->direction < 0) turn(c);
     if (c->direction > 0 && c->on_scan && !cursor_has_own(c))
         return step(c, out_key, out_value);
     was_on_scan = c->on_scan;
@@ -579,6 +604,7 @@ static __attribute__((noinline)) sdb_status move_prev(sdb_cursor *c, sdb_slice *
     if (c->where == AT_START || c->where == BEHIND_LAST)
         return sdb_cursor_last(c, out_key, out_value);
     if (c->where == BEFORE_FIRST) return SDB_END;
+    if (c->direction > 0) turn(c);
     if (c->direction < 0 && c->on_scan && !cursor_has_own(c))
         return step(c, out_key, out_value);
     was_on_scan = c->on_scan;

@@ -155,7 +155,7 @@ bool sdb__cursor_holds(const sdb_cursor *c, const void *data)
     const struct scan *scan = &c->scan;
 
     return is_plain(c) && sdb__scan_can_step(scan, c->direction < 0) &&
-           (uintptr_t)data - (uintptr_t)scan->leaf.page < sdb__pager_page_size(c->txn->db->pager);
+           (uintptr_t)data - (uintptr_t)scan->leaf.node.data < scan->leaf.node.size;
 }
 
 sdb_status sdb_count(sdb_txn *txn, sdb_keyspace *keyspace, const sdb_range *range,

@@ -82,7 +82,7 @@ static APART sdb_status lend_committed(struct get g, const struct btree_expected
     if (expiry && (!txn->expiry.seen_ms || expiry < txn->expiry.seen_ms))
         txn->expiry.seen_ms = expiry;
     if (out_expiry) *out_expiry = expiry;
-    *out_value = slice_of(read_value_bytes(&txn->value));
+    *out_value = slice_of(read_value_bytes(txn->db, &txn->value));
     return SDB_OK;
 }
 

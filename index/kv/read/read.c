@@ -6,7 +6,8 @@
  * the snapshot sees is copied out then. Only a large value is read later, and an open snapshot
  * keeps it from going away.
  * Invariants: I1 a large value is read only under a snapshot that was open when it was found.
- * Costs: one descent, and one copy of a small value. A large one is pinned in the cache.
+ * Costs: one descent, and one copy of a small value. A large one is pinned in the cache, or in
+ * the file's mapping.
  */
 #include <assert.h>
 #include <string.h>
@@ -39,13 +40,13 @@ struct reading {
     const struct btree_value *current; /* the tree's; NULL: none */
     struct buffer *value;
     struct copying *copy; /* not NULL: where it goes instead */
-    bool pins;            /* a large value goes to `cached` instead */
+    bool pins;            /* a large value goes to `pinned` instead */
     bool omits_large;     /* sdb__get_unless_large */
     bool is_extent, found;
     const struct btree_expected *place; /* of the key in a B+tree; may be NULL */
     const struct value_range *range; /* of a large value; NULL: all of it */
-    struct cached_extent *cached;    /* pinned, if the cache has that */
-    struct extent extent;            /* not set if all of it is cached and wanted */
+    struct value_pin pinned;         /* if the cache or the mapping has that */
+    struct extent extent;            /* not set if all of it is pinned and wanted */
     uint64_t extent_id; /* PAGE_NONE for an old version */
     /* of an LSM keyspace */
     const struct lsm_table *top; /* while it is asked */
@@ -75,12 +76,15 @@ static sdb_status find_extent(struct reading *r, const struct btree_value *value
     struct pager *pager = r->db->pager;
 
     r->extent_id = value->extent;
-    if (r->range && r->range->size)
-        r->cached =
-            sdb__extent_cache_find_range(pager, value->extent, r->range->offset, r->range->size);
-    else if (r->value && !r->range)
-        r->cached = sdb__extent_cache_find(pager, value->extent);
-    if (r->cached && !r->range) return SDB_OK;
+    if (r->range ? r->range->size != 0 : r->value != NULL) {
+        r->pinned.mapped = mapped_pin_extent(pager, value->extent, value->size);
+        if (!r->pinned.mapped)
+            r->pinned.cached = r->range ? sdb__extent_cache_find_range(pager, value->extent,
+                                                                       r->range->offset,
+                                                                       r->range->size)
+                                        : sdb__extent_cache_find(pager, value->extent);
+    }
+    if (value_is_pinned(&r->pinned) && !r->range) return SDB_OK;
     return sdb__pager_extent_find(pager, value->extent, value->size, &r->extent);
 }
 
@@ -119,7 +123,7 @@ static sdb_status take_value(void *context, const struct btree_value *value)
 
     r->current = value;
     r->found = r->is_extent = false; /* of an earlier call, in vain */
-    extent_unpin(r->db->allocator, &r->cached);
+    value_unpin(r->db->allocator, &r->pinned);
     if (!r->snapshot) return take_version(r, r->key, NULL);
     return sdb__versions_read(&r->db->versions, r->keyspace, r->key, r->snapshot->commit,
                               take_version, r);
@@ -130,7 +134,8 @@ static sdb_status load_extent(struct reading *r)
     const size_t size = (size_t)r->extent.size;
 
     if (r->pins)
-        return sdb__extent_cache_load(r->db->pager, r->extent_id, &r->extent, 0, size, &r->cached);
+        return sdb__extent_cache_load(r->db->pager, r->extent_id, &r->extent, 0, size,
+                                      &r->pinned.cached);
     TRY(sdb__buffer_reserve(r->db->allocator, r->value, size));
     TRY(sdb__pager_extent_read(r->db->pager, &r->extent, r->value->data));
     r->value->size = size;
@@ -140,8 +145,11 @@ static sdb_status load_extent(struct reading *r)
 /* Reads the extent that was found; if it is not what it was, a vacuum may have moved it. */
 static sdb_status read_extent(sdb_keyspace *keyspace, struct reading *r)
 {
-    while (!r->cached) {
+    while (!value_is_pinned(&r->pinned)) {
         const uint64_t place = r->extent.place;
+
+        r->pinned.mapped = sdb__mapped_load_extent(r->db->pager, r->extent_id, &r->extent);
+        if (r->pinned.mapped) break;
         const sdb_status status = load_extent(r);
 
         if (status != SDB_CORRUPT) return status;
@@ -151,9 +159,12 @@ static sdb_status read_extent(sdb_keyspace *keyspace, struct reading *r)
                         "%s: a large value disappeared while being read: run sdb check, then "
                         "restore a backup",
                         keyspace->db->path);
-        if (!r->cached && r->extent.place == place) return status;
+        if (!value_is_pinned(&r->pinned) && r->extent.place == place) return status;
     }
-    return r->pins ? SDB_OK : copy_out(r, r->cached->data, r->cached->size);
+    if (r->pins) return SDB_OK;
+    const struct bytes bytes = pinned_bytes(r->db, &r->pinned);
+
+    return copy_out(r, bytes.data, bytes.size);
 }
 
 /* The same of a tree that does not change any more. */
@@ -249,7 +260,7 @@ sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key,
     if (reads_as_guest(keyspace, snapshot))
         return sdb__guest_read(keyspace, key, snapshot, value, out_expiry);
     status = locate(&keyspace, &r);
-    if (status == SDB_OK && r.is_extent && value && !snapshot && !r.cached) {
+    if (status == SDB_OK && r.is_extent && value && !snapshot && !value_is_pinned(&r.pinned)) {
         sdb__snapshot_open(keyspace->db, &own); /* once more, with something to hold it (I1) */
         status = sdb__read_entry(keyspace, key, &own, now_ms, value, out_expiry);
         sdb__snapshot_close(keyspace->db, &own);
@@ -257,7 +268,7 @@ sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key,
     }
     if (status == SDB_OK && r.is_extent && value) status = read_extent(keyspace, &r);
     if (status == SDB_OK && out_expiry) *out_expiry = r.expiry;
-    extent_unpin(r.db->allocator, &r.cached);
+    value_unpin(r.db->allocator, &r.pinned);
     return status;
 }
 
@@ -282,7 +293,7 @@ sdb_status sdb__read_pinned_at(sdb_keyspace *keyspace, const struct btree_expect
                         .omits_large = omits_large, .place = place};
     sdb_status status;
 
-    assert(!value->pinned);
+    assert(!value_is_pinned(&value->pinned));
     if (id_is_provisional(keyspace->tree.id)) return SDB_NOTFOUND;
     if (reads_as_guest(keyspace, snapshot))
         return omits_large
@@ -291,7 +302,7 @@ sdb_status sdb__read_pinned_at(sdb_keyspace *keyspace, const struct btree_expect
     status = locate(&keyspace, &r);
     if (status == SDB_OK && r.is_extent) status = read_extent(keyspace, &r);
     if (status == SDB_OK && out_expiry) *out_expiry = r.expiry;
-    value->pinned = r.cached;
+    value->pinned = r.pinned;
     return status;
 }
 
@@ -364,10 +375,10 @@ sdb_status sdb__read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, u
         sdb_keyspace *holder = keyspace;
         const sdb_status status = locate(&holder, &r);
 
-        if (r.cached || r.extent.place != place) {
-            extent_unpin(r.db->allocator, &value->pinned);
-            value->pinned = r.cached;
-            r.cached = NULL;
+        if (value_is_pinned(&r.pinned) || r.extent.place != place) {
+            value_unpin(r.db->allocator, &value->pinned);
+            value->pinned = r.pinned;
+            r.pinned = (struct value_pin){0};
         }
         if (status != SDB_OK || !r.is_extent) {
             *out_part = slice_of(view(&value->copy));
@@ -377,12 +388,15 @@ sdb_status sdb__read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, u
         if (size && offset >= r.extent.size)
             return FAIL(SDB_INVALID, "the offset is beyond the value");
         if (size && size > r.extent.size - offset) size = (size_t)(r.extent.size - offset);
-        if (value->pinned || !size) break;
+        /* A mapped extent is verified whole, which a small part does not justify. */
+        if (!value_is_pinned(&value->pinned) && size > r.extent.size / 2)
+            value->pinned.mapped = sdb__mapped_load_extent(r.db->pager, r.extent_id, &r.extent);
+        if (value_is_pinned(&value->pinned) || !size) break;
         TRY(sdb__extent_cache_load(r.db->pager, r.extent_id, &r.extent, offset - lead, lead + size,
-                                   &value->pinned));
+                                   &value->pinned.cached));
     }
-    *out_part = (sdb_slice){size ? value->pinned->data + (offset - value->pinned->offset) : NULL,
-                            size};
+    if (value->pinned.cached) offset -= value->pinned.cached->offset;
+    *out_part = (sdb_slice){size ? pinned_bytes(r.db, &value->pinned).data + offset : NULL, size};
     *out_value = (struct large_value){r.extent.size, r.extent.checksum};
     return SDB_OK;
 }
@@ -435,7 +449,7 @@ static sdb_status copy_large(struct copying *c)
     status = sdb__read_pinned(c->keyspace, c->key, &snapshot, false, &value, NULL);
     sdb__snapshot_close(db, &snapshot);
     if (status == SDB_OK) {
-        const struct bytes found = read_value_bytes(&value);
+        const struct bytes found = read_value_bytes(db, &value);
 
         copy_inline(c, found.data, found.size);
     }
@@ -567,11 +581,11 @@ static sdb_status get_expected(sdb_txn *txn, sdb_keyspace *keyspace,
     sdb_status status = sdb__btree_get_expected(&keyspace->tree, place, key, take_value, &r);
 
     if (status == SDB_OK && r.is_extent) status = read_extent(keyspace, &r);
-    extent_unpin(r.db->allocator, &txn->value.pinned);
-    txn->value.pinned = r.cached;
+    value_unpin(r.db->allocator, &txn->value.pinned);
+    txn->value.pinned = r.pinned;
     TRY(status);
     if (!MUTANT(expected_key_not_noted)) reads_add_key(&txn->reads, keyspace->tree.id, key);
-    *out_value = slice_of(read_value_bytes(&txn->value));
+    *out_value = slice_of(read_value_bytes(txn->db, &txn->value));
     return r.found ? SDB_OK : SDB_NOTFOUND;
 }
 

@@ -45,7 +45,7 @@ SDB_MUST_USE sdb_status sdb__read_committed(sdb_keyspace *keyspace, struct bytes
                                             const struct snapshot *snapshot,
                                             struct buffer *value);
 
-/* The same, but a large value is read into the cache and pinned there. `value` has no pin yet. */
+/* The same, but a large value is pinned in the cache or the mapping. `value` has no pin yet. */
 SDB_MUST_USE sdb_status sdb__read_pinned_at(sdb_keyspace *keyspace,
                                             const struct btree_expected *place, struct bytes key,
                                             const struct snapshot *snapshot, bool omits_large,
@@ -67,7 +67,7 @@ static inline void rotate_values(sdb_txn *txn)
 
     txn->value = txn->before;
     txn->before = last;
-    extent_unpin(txn->db->allocator, &txn->value.pinned);
+    value_unpin(txn->db->allocator, &txn->value.pinned);
 }
 
 /* Computes in txn->value.copy the value of a key that the transaction has merged into. */

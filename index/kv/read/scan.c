@@ -33,6 +33,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/mapped_read.h"
 #include "index/kv/core/catalog_change.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/sharing.h"
@@ -96,6 +97,7 @@ void sdb__scan_rest(struct scan *scan)
 {
     if (scan->lsm) sdb__lsm_scan_rest(scan);
     sdb__btree_ahead_stop(&scan->ahead);
+    sdb__btree_leaf_unpin(&scan->leaf);
 }
 
 void sdb__scan_done(struct scan *scan)
@@ -209,10 +211,10 @@ static sdb_status gather(void *context, const struct btree_leaf *leaf)
 
     scan->version_count = 0;
     scan->has_more_versions = false;
-    if (atomic_load_explicit(&scan->keyspace->db->versions.count, memory_order_acquire) == 0 ||
-        scan->kind == SCAN_TABLE)
-        return SDB_OK;
-    return copy_versions(scan, leaf);
+    scan->has_no_versions =
+        atomic_load_explicit(&scan->keyspace->db->versions.count, memory_order_acquire) == 0 ||
+        scan->kind == SCAN_TABLE;
+    return scan->has_no_versions ? SDB_OK : copy_versions(scan, leaf);
 }
 
 /*
@@ -253,16 +255,13 @@ static void aim_prefetch(struct scan *scan)
     const struct btree_ahead *ahead = &scan->ahead;
     struct pager *pager = scan->tree->pager;
     const unsigned next = ahead->count - (ahead->look_at - ahead->steps) + 1;
-    uint64_t frame;
+    struct optimistic seen;
 
     if (next == 0 || next >= ahead->count || ahead->ids[next - 1] != scan->leaf.source.id ||
-        !sdb__pager_is_here(pager, ahead->ids[next]))
+        (!sdb__optimistic_look(pager, ahead->ids[next], &seen) &&
+         !mapped_look_verified(pager, ahead->ids[next], &seen)))
         return;
-    frame = WORD_FRAME_MASK & atomic_load_explicit(
-                                  resident_word(resident_of(pager), ahead->ids[next]),
-                                  memory_order_acquire);
-    if (!frame) return;
-    scan->prefetch = resident_frame(resident_of(pager), (uint32_t)frame - 1);
+    scan->prefetch = seen.data;
     scan->prefetch_left = scan->leaf.node.size;
 }
 
@@ -543,11 +542,18 @@ static void start_batches(struct scan *scan)
     scan->version_limit = VERSIONS_FIRST;
 }
 
+static void begin_ahead(struct scan *scan, bool backward)
+{
+    const struct bytes *limit = backward ? &scan->lower : &scan->upper;
+    const bool has_limit = backward ? scan->has_lower : scan->has_upper;
+
+    sdb__btree_ahead_begin(scan->tree, has_limit ? limit : NULL, &scan->ahead);
+}
+
 static sdb_status seek_forward(struct scan *scan, struct bytes key, bool behind)
 {
     if (scan_is_stacked(scan)) return sdb__lsm_scan_seek(scan, key, behind);
-    sdb__btree_ahead_begin(scan->tree, scan->has_upper ? &scan->upper : NULL,
-                           &scan->ahead);
+    begin_ahead(scan, false);
     start_batches(scan);
     TRY(load(scan, (struct btree_place){key, BTREE_NATURAL, false}, false,
              behind ? START_AFTER_KEY : START_BEFORE_KEY, next_cells(scan)));
@@ -557,8 +563,7 @@ static sdb_status seek_forward(struct scan *scan, struct bytes key, bool behind)
 static sdb_status seek_backward(struct scan *scan, const struct bytes *key)
 {
     if (scan_is_stacked(scan)) return sdb__lsm_scan_seek_before(scan, key);
-    sdb__btree_ahead_begin(scan->tree, scan->has_lower ? &scan->lower : NULL,
-                           &scan->ahead);
+    begin_ahead(scan, true);
     start_batches(scan);
     if (key) {
         TRY(load(scan, (struct btree_place){*key, BTREE_NATURAL, false}, true, START_BEFORE_KEY,
@@ -596,6 +601,23 @@ sdb_status sdb__scan_prev(struct scan *scan)
 {
     if (scan->remote) return sdb__guest_step(scan);
     return complete(scan, true, sdb__scan_resume(scan, true));
+}
+
+/* Versions are copied only for the side that the scan moves to. */
+bool sdb__scan_turn(struct scan *scan)
+{
+    const bool backward = !scan->walk.backward;
+
+    if (scan->remote || scan_is_stacked(scan) || scan->leaf.layers || scan->from_version ||
+        (!scan->has_no_versions && !MUTANT(turn_ignores_versions)))
+        return false;
+    scan->walk.backward = backward;
+    scan->leaf.slot = scan->slot = backward ? scan->at : scan->at + 1;
+    scan->cells = scan->cells_first;
+    scan->prefetch_left = 0;
+    begin_ahead(scan, backward);
+    sdb__btree_leaf_prefetch(&scan->leaf, scan->slot, backward);
+    return true;
 }
 
 static bool seeks_as_guest(struct scan *scan)

@@ -3,7 +3,7 @@
  * scan.h: the committed entries of a keyspace, in order, as a snapshot sees them.
  *
  * A scan stands at an entry after a call that said SDB_OK. next goes on from a seek or next, prev
- * from a seek_before or prev; to turn round, seek. One thread at a time.
+ * from a seek_before or prev, or either after a turn. One thread at a time.
  */
 #ifndef SDB_INDEX_KV_SCAN_H
 #define SDB_INDEX_KV_SCAN_H
@@ -43,7 +43,7 @@ struct scan {
     struct btree_leaf leaf;
     uint64_t extent_stamp; /* sdb__extent_cache_stamp before the leaf was copied */
     struct btree_ahead ahead;
-    const uint8_t *prefetch; /* the frame that holds the next leaf; only a hint, never read */
+    const uint8_t *prefetch; /* the next leaf; only a hint, never read */
     size_t prefetch_left;    /* bytes at its start that are still to be prefetched */
     struct arena memory; /* of versions */
     struct scan_version *versions; /* in key order */
@@ -51,6 +51,7 @@ struct scan {
     struct version_walk walk;  /* which versions the next copy takes, */
     unsigned version_limit;    /* and how many at most */
     bool has_more_versions;    /* the farthest one of `versions` only marks that the copy ends */
+    bool has_no_versions;      /* no key of the leaf had one when it was read, on either side */
     unsigned slot;  /* forward: the next one; backward: one past the next one */
     size_t version; /* likewise */
     unsigned cells; /* how many it copies next, if there are as many; 0: whole leaves */
@@ -105,7 +106,7 @@ void sdb__scan_table(struct scan *scan, enum scan_kind kind, const struct lsm_ta
  * or done.
  */
 void sdb__scan_limit(struct scan *scan, const struct bytes *lower, const struct bytes *upper);
-/* Waits for what it is reading ahead: to be called when it will not move for long. */
+/* Waits for what it is reading ahead, and releases its leaves. It must seek before it moves. */
 void sdb__scan_rest(struct scan *scan);
 void sdb__scan_done(struct scan *scan);
 
@@ -115,12 +116,17 @@ SDB_MUST_USE sdb_status sdb__scan_seek(struct scan *scan, struct bytes key, bool
 SDB_MUST_USE sdb_status sdb__scan_seek_before(struct scan *scan, const struct bytes *key);
 SDB_MUST_USE sdb_status sdb__scan_next(struct scan *scan);
 SDB_MUST_USE sdb_status sdb__scan_prev(struct scan *scan);
+/* Reverses the direction of a scan that stands at an entry. False: it has to seek instead. */
+bool sdb__scan_turn(struct scan *scan);
 
 /*
  * next, or (`before`) prev, of an entry that is the next of the copied leaf and nothing else: false
  * with nothing done if it may be otherwise. *out_value: its value.
  */
 bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value);
+
+/* The same step to an entry whose large value is mapped. It returns that value's pin, or NULL. */
+struct mapped_slot *sdb__scan_step_mapped(struct scan *scan, bool before);
 
 /* Will sdb__scan_step do that? Then what the present entry has outlives the step. */
 bool sdb__scan_can_step(const struct scan *scan, bool before);
@@ -162,7 +168,7 @@ bool sdb__scan_value_is_large(const struct scan *scan);
 /* The entry's value; a large one is read into `large`, or is empty if that is NULL. Borrowed. */
 SDB_MUST_USE sdb_status sdb__scan_value(struct scan *scan, struct buffer *large,
                                         struct bytes *out_value);
-/* The same, but a large value is read into the cache and pinned there. `large` has no pin yet. */
+/* The same, but a large value is pinned in the cache or the mapping. `large` has no pin yet. */
 struct read_value;
 SDB_MUST_USE sdb_status sdb__scan_pin_value(struct scan *scan, struct read_value *large,
                                             struct bytes *out_value);

@@ -15,6 +15,16 @@
 #include "index/kv/read/read.h"
 #include "index/kv/read/scan_step.h"
 
+enum { PREFETCHED_VALUES = 8 };
+
+static inline bool has_key_room(const struct scan *scan, unsigned slot)
+{
+    const struct btree_leaf *leaf = &scan->leaf;
+
+    return leaf->outer_size + leaf->prefix.size + node_suffix(leaf->node, slot).size + LEAF_SLACK <=
+           scan->previous.capacity;
+}
+
 /* Is slot `slot`, which comes next, all that there is to say of its key? *out_value: its value. */
 static inline bool is_plain(const struct scan *scan, bool before, unsigned slot,
                             struct bytes *out_value)
@@ -24,9 +34,7 @@ static inline bool is_plain(const struct scan *scan, bool before, unsigned slot,
 
     if (!scan_has_cell(scan, before, slot)) return false;
     *out_value = node_payload(leaf->node, slot, &kind);
-    return kind == NODE_INLINE && leaf->outer_size + node_prefix_size(leaf->node) +
-                                          node_suffix(leaf->node, slot).size + LEAF_SLACK <=
-                                      scan->previous.capacity;
+    return kind == NODE_INLINE && has_key_room(scan, slot);
 }
 
 bool sdb__scan_can_step(const struct scan *scan, bool before)
@@ -68,7 +76,7 @@ unsigned sdb__scan_list(const struct scan *scan, sdb_slice *keys, sdb_slice *val
                         uint8_t *room, size_t room_size)
 {
     const struct node node = scan->leaf.node;
-    const struct bytes beginning = {node_lower(node).data, node_prefix_size(node)};
+    const struct bytes beginning = scan->leaf.prefix;
     const uint8_t *end = room + room_size;
     struct bytes value;
     unsigned count = 0;
@@ -131,7 +139,7 @@ void sdb__scan_pass(struct scan *scan, unsigned count)
 /* Makes the key of a slot the entry's; there is room for it. */
 static inline void take_plain_key(struct scan *scan, const struct btree_leaf *leaf, unsigned slot)
 {
-    struct bytes beginning = {node_lower(leaf->node).data, node_prefix_size(leaf->node)};
+    struct bytes beginning = leaf->prefix;
     struct bytes suffix = node_suffix(leaf->node, slot);
     uint8_t *end = scan->previous.data;
 
@@ -158,6 +166,15 @@ static __attribute__((noinline)) bool follow(struct scan *scan, bool before,
     return true;
 }
 
+static inline void stand_at_plain(struct scan *scan, bool before, unsigned slot)
+{
+    take_plain_key(scan, &scan->leaf, slot);
+    scan->from_version = NULL;
+    scan->at = slot;
+    scan->slot = before ? slot : slot + 1;
+    scan_prefetch(scan);
+}
+
 bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value)
 {
     unsigned slot = scan->slot - before;
@@ -165,13 +182,35 @@ bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value)
 
     if (scan->leader) return follow(scan, before, out_value);
     if (!is_plain(scan, before, slot, &payload)) return false;
-    take_plain_key(scan, &scan->leaf, slot);
-    scan->from_version = NULL;
-    scan->at = slot;
-    scan->slot = before ? slot : slot + 1;
-    scan_prefetch(scan);
+    stand_at_plain(scan, before, slot);
     *out_value = payload;
     return true;
+}
+
+/* A pin's atomic operations keep the processor from overlapping the misses of several steps. */
+static inline void prefetch_mapped(const struct scan *scan, unsigned slot)
+{
+    enum node_kind kind;
+
+    if (slot < scan->leaf.from || slot >= scan->leaf.to) return;
+    const struct bytes payload = node_payload(scan->leaf.node, slot, &kind);
+
+    if (kind == NODE_EXTENT) mapped_prefetch(scan->tree->pager, get_u64(payload.data));
+}
+
+struct mapped_slot *sdb__scan_step_mapped(struct scan *scan, bool before)
+{
+    const unsigned slot = scan->slot - before;
+    enum node_kind kind;
+
+    if (!scan_has_cell(scan, before, slot) || !has_key_room(scan, slot)) return NULL;
+    const struct bytes payload = node_payload(scan->leaf.node, slot, &kind);
+    struct mapped_slot *pin = kind == NODE_EXTENT ? scan_pin_mapped(scan, payload) : NULL;
+
+    if (!pin) return NULL;
+    prefetch_mapped(scan, before ? slot - PREFETCHED_VALUES : slot + PREFETCHED_VALUES);
+    stand_at_plain(scan, before, slot);
+    return pin;
 }
 
 uint64_t sdb__scan_value_expiry(const struct scan *scan)

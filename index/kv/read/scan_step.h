@@ -4,6 +4,7 @@
 #define SDB_INDEX_KV_READ_SCAN_STEP_H
 
 #include "engine/base/mutant.h"
+#include "engine/pager/mapped_read.h"
 #include "index/kv/read/scan.h"
 
 enum { SCAN_PREFETCH_STEP = 128 }; /* bytes of the next leaf for each entry of this one */
@@ -34,6 +35,20 @@ static inline void scan_prefetch(struct scan *scan)
     __builtin_prefetch(scan->prefetch + scan->prefetch_left + 64);
 }
 
+/* Pins the large value of a cell with this payload, if it is mapped and verified. Or NULL. */
+static inline struct mapped_slot *scan_pin_mapped(const struct scan *scan, struct bytes payload)
+{
+    const struct pager *pager = scan->tree->pager;
+    const struct optimistic *leaf = &scan->leaf.source;
+    struct mapped_slot *pin =
+        mapped_pin_extent(pager, get_u64(payload.data), get_u64(payload.data + sizeof(uint64_t)));
+
+    if (pin && (leaf->id == PAGE_NONE || !sdb__optimistic_holds(pager, leaf)) &&
+        !MUTANT(reused_mapped_extent_scanned))
+        mapped_unpin(&pin);
+    return pin;
+}
+
 /*
  * sdb__scan_step for a B+tree and a key whose prefix and suffix are short. Otherwise it returns
  * false and has done nothing. It calls no function.
@@ -49,7 +64,7 @@ static inline __attribute__((always_inline)) bool scan_step_short(struct scan *s
     enum node_kind kind;
 
     if (!scan_has_cell(scan, before, slot) || scan->leaf.outer_size) return false;
-    prefix = (struct bytes){node_lower(node).data, node_prefix_size(node)};
+    prefix = scan->leaf.prefix;
     suffix = node_suffix(node, slot);
     *out_value = node_payload(node, slot, &kind);
     if (kind != NODE_INLINE || prefix.size > LEAF_SLACK || suffix.size > LEAF_SLACK ||

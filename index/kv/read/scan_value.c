@@ -3,8 +3,8 @@
  * scan_value.c: the value of the entry that a scan stands at.
  *
  * The copied leaf names a large value by its extent's id, which may have been reused since. A
- * cached extent is therefore taken only if it was cached before the leaf was copied. Any other
- * large value is looked up again by its key.
+ * cached extent is therefore taken only if it was cached before the leaf was copied, and a mapped
+ * one only if the leaf is unchanged. Any other large value is looked up again by its key.
  */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -13,7 +13,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/read.h"
-#include "index/kv/read/scan.h"
+#include "index/kv/read/scan_step.h"
 
 size_t sdb__scan_weight(const struct scan *scan)
 {
@@ -76,12 +76,15 @@ sdb_status sdb__scan_pin_value(struct scan *scan, struct read_value *large, stru
         return sdb__scan_pin_value(sdb__lsm_scan_at(scan), large, out_value);
     if (scan->remote || scan->from_version) return sdb__scan_value(scan, &large->copy, out_value);
     if (get_inline(scan, out_value)) return SDB_OK;
-    large->pinned = sdb__extent_cache_find(scan->tree->pager, get_u64(out_value->data));
-    if (large->pinned && large->pinned->stamp > scan->extent_stamp &&
-        !MUTANT(reused_extent_scanned))
-        extent_unpin(scan->keyspace->db->allocator, &large->pinned);
-    if (!large->pinned)
+    sdb_db *db = scan->keyspace->db;
+    struct value_pin *pin = &large->pinned;
+
+    pin->mapped = scan_pin_mapped(scan, *out_value);
+    if (!pin->mapped) pin->cached = sdb__extent_cache_find(db->pager, get_u64(out_value->data));
+    if (pin->cached && pin->cached->stamp > scan->extent_stamp && !MUTANT(reused_extent_scanned))
+        value_unpin(db->allocator, pin);
+    if (!value_is_pinned(pin))
         TRY(sdb__read_pinned(scan->keyspace, view(&scan->key), scan->snapshot, false, large, NULL));
-    *out_value = read_value_bytes(large);
+    *out_value = read_value_bytes(db, large);
     return SDB_OK;
 }

@@ -646,6 +646,7 @@ static sdb_status reconnect(struct guest *guest)
             return status == SDB_NOTFOUND ? SDB_IO : status;
     }
     sdb__cache_resize(guest->hosted, guest->db->cache_requests.bytes);
+    sdb__mmap_follow(guest->hosted, guest->db);
     return join_engine(guest);
 }
 

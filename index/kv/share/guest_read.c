@@ -119,7 +119,7 @@ sdb_status sdb__guest_read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice 
     TRY(sdb__call_begin(keyspace->db, txn, REQUEST_PART, &call));
     status = request_part(&call, keyspace, bytes_of(key), offset, size, out_value, &part);
     if (status == SDB_OK) {
-        extent_unpin(txn->db->allocator, &txn->value.pinned);
+        value_unpin(txn->db->allocator, &txn->value.pinned);
         status = sdb__buffer_set(txn->db->allocator, &txn->value.copy, part);
         *out_part = slice_of(view(&txn->value.copy));
     }

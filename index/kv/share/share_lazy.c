@@ -27,6 +27,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/file_check.h"
+#include "engine/pager/mapped_read.h"
 #include "engine/pager/pager_context.h"
 #include "engine/pager/partial_map.h"
 #include "index/kv/core/keyspace_hold.h"
@@ -134,12 +135,24 @@ bool sdb__lazy_hold_file(struct host *host)
     return true;
 }
 
+/* No checksum tells a mapped reader of reused blocks, so the handle must not give up its place. */
+bool sdb__share_count_mapped_read(sdb_db *db)
+{
+    if (db->guest || !pager_mmap_limit(db->pager) || MUTANT(mapped_read_not_counted)) return false;
+    (void)pthread_mutex_lock(&db->host->lazy_mutex);
+    const bool is_counted = !db->host->held_bytes || !db->host->is_reader;
+
+    db->host->reads += is_counted;
+    (void)pthread_mutex_unlock(&db->host->lazy_mutex);
+    return is_counted;
+}
+
 bool sdb__share_begin_read(sdb_db *db)
 {
     const bool holds_file = sdb__lazy_hold_file(db->host);
 
     (void)sdb__share_observe(db);
-    return holds_file;
+    return holds_file || sdb__share_count_mapped_read(db);
 }
 
 void sdb__share_end_read(sdb_db *db)
@@ -148,7 +161,9 @@ void sdb__share_end_read(sdb_db *db)
 
     (void)pthread_mutex_lock(&host->lazy_mutex);
     assert(host->reads > 0);
-    if (--host->reads == 0 && !MUTANT(idle_lazy_reader_holds_file)) sdb__hold_release(host->fd);
+    if (--host->reads == 0 && host->held_bytes && host->is_reader &&
+        !MUTANT(idle_lazy_reader_holds_file))
+        sdb__hold_release(host->fd);
     (void)pthread_mutex_unlock(&host->lazy_mutex);
 }
 

@@ -266,6 +266,8 @@ static sdb_status erase_files(sdb_db *db, enum erasure_delay *delay)
     TRY(sdb__db_alive(db));
     if (sdb__share_is_deposed(db)) return sdb__share_fail_deposed(db);
     if (sdb__pager_superblock(db->pager)->kept_count) *delay = DELAY_NAMED_SNAPSHOT;
+    if (!MUTANT(pinned_blocks_not_reported) && sdb__pager_has_pinned_blocks(db->pager))
+        *delay = DELAY_TRANSACTION;
     if (has_old_readers) *delay = DELAY_FILE_READER;
     status = sdb__pager_erase_free(db->pager);
     if (status < SDB_OK) return status == SDB_IO ? sdb__db_kill(db, status) : status;

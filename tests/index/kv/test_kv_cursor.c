@@ -93,6 +93,44 @@ START_TEST(a_leaf_that_changes_under_a_cursor_changes_nothing_for_it)
 }
 END_TEST
 
+/* The others commit before the seek, or between the seek and the turn. */
+START_TEST(a_cursor_that_turns_round_keeps_its_snapshot)
+{
+    const bool forward = _i % 2, is_early = _i / 2 % 2;
+    sdb_txn *reader = kv_begin(db, SDB_TXN_READ);
+    sdb_cursor *cursor;
+    sdb_slice key, value;
+
+    OK(sdb_cursor_open(reader, rows, NULL, &cursor));
+    if (is_early) disturb(_i / 4);
+    OK(forward ? sdb_cursor_seek_back(cursor, TEXT("k20"), &key, &value)
+               : sdb_cursor_seek(cursor, TEXT("k39"), &key, &value));
+    if (!is_early) disturb(_i / 4);
+    for (unsigned i = 21; i < ROWS; i++) expect_row(cursor, i, forward);
+    for (unsigned i = 1; i < ROWS; i++) expect_row(cursor, i, !forward);
+    sdb_cursor_close(cursor);
+    sdb_txn_abort(reader);
+}
+END_TEST
+
+START_TEST(a_turn_needs_no_descent)
+{
+    sdb_txn *reader = kv_begin(db, SDB_TXN_READ);
+    sdb_cursor *cursor;
+    sdb_slice key, value;
+
+    OK(sdb_cursor_open(reader, rows, NULL, &cursor));
+    OK(sdb_cursor_seek(cursor, TEXT("k30"), &key, &value));
+    const uint64_t pages = kv_stats(db).page_hits;
+
+    expect_row(cursor, ROWS - 1 - 29, false);
+    expect_row(cursor, 30, true);
+    ck_assert_uint_eq(kv_stats(db).page_hits, pages);
+    sdb_cursor_close(cursor);
+    sdb_txn_abort(reader);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("kv_cursor");
@@ -101,6 +139,8 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_add_loop_test(cases, a_leaf_that_changes_under_a_cursor_changes_nothing_for_it, 0,
                          10 * PLACES);
+    tcase_add_loop_test(cases, a_cursor_that_turns_round_keeps_its_snapshot, 0, 24);
+    tcase_add_test(cases, a_turn_needs_no_descent);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }

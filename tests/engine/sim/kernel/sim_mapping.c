@@ -70,6 +70,22 @@ static void *refuse(int error)
     return MAP_FAILED;
 }
 
+/* MAP_FIXED over a part of a read-only mapping. The whole then keeps the file open. */
+static void *replace_part(struct mapping *whole, void *address, size_t size, int flags,
+                          struct open_file *file, off_t offset)
+{
+    if ((char *)address + size > whole->memory + whole->size ||
+        (file && whole->file && whole->file != file))
+        sim_fail("MAP_FIXED reaches beyond a mapping, or brings a second file into it");
+    if (mmap(address, size, PROT_READ, flags, file ? file->inode->memory : -1, offset) != address)
+        sim_fail("the real system has refused a mapping of %zu bytes", size);
+    if (file && !whole->file) {
+        whole->file = file;
+        file->references++;
+    }
+    return address;
+}
+
 void *sys_mmap(void *address, size_t size, int protection, int flags, int fd, off_t offset)
 {
     struct sim_process *process = current->process;
@@ -86,7 +102,10 @@ void *sys_mmap(void *address, size_t size, int protection, int flags, int fd, of
     }
     if (is_fault_due(process->faults.allocation, "failed mappings")) return refuse(ENOMEM);
     size = whole_pages(size);
-    if ((flags & MAP_FIXED) && *find_mapping(address)) remove_mapping(find_mapping(address));
+    mapping = flags & MAP_FIXED ? *find_mapping(address) : NULL;
+    if (mapping && !mapping->is_writable && !is_writable && size < mapping->size)
+        return replace_part(mapping, address, size, flags, file, offset);
+    if (mapping) remove_mapping(find_mapping(address));
     if (!(flags & MAP_FIXED)) {
         address = (void *)process->next_mapping; /* NOLINT(performance-no-int-to-ptr) */
         process->next_mapping += size + PAGE_BYTES;

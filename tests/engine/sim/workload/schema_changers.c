@@ -187,6 +187,8 @@ static bool set_cache_size(struct sql_model *model, struct connection *c)
 {
     (void)model;
     if (sim_one_in(3)) return run_sql(c, "PRAGMA shrink_memory") == SDB_OK;
+    if (sim_one_in(3))
+        return run_sql(c, "PRAGMA mmap_size = %d", (int)sim_scale(1, 1 << 24) - 1) == SDB_OK;
     return run_sql(c, "PRAGMA cache_size = %d", (int)sim_scale(1, 4000)) == SDB_OK;
 }
 

@@ -21,7 +21,7 @@ const struct activity *const activities[] = {
     &sql_writers,    &sql_readers,      &schema_changers,    &sql_contenders,
     &attached_writers, &sql_view_writers, &secret_erasers, &blob_users,
     &slow_committers, &long_retriers, &lease_holders, &name_racers,
-    &wait_cancellers, &queue_watchers, &blind_overwriters,
+    &wait_cancellers, &queue_watchers, &blind_overwriters, &value_borrowers,
     NULL};
 
 _Static_assert(sizeof activities / sizeof(const struct activity *) <= ACTIVITIES_MAX,

@@ -203,6 +203,11 @@ static uint64_t kib_knob(const char *name, int64_t min, int64_t max)
     return (uint64_t)sim_knob_scale(name, min, max) * KIB;
 }
 
+bool maps_file(void)
+{
+    return sim_flag("mapped_reads", 50);
+}
+
 sdb_options world_options(unsigned flags)
 {
     sdb_options options = SDB_OPTIONS_INIT;
@@ -222,6 +227,9 @@ sdb_options world_options(unsigned flags)
     options.direct_io = sim_flag("direct_io", 10);
     options.log_compression =
         sim_flag("log_compression", 20) ? SDB_COMPRESSION_LZ4 : SDB_COMPRESSION_NONE;
+    if (maps_file())
+        options.mmap_bytes =
+            sim_flag("partly_mapped", 20) ? kib_knob("mmap_kib", 16, 4096) : UINT64_MAX;
     options.encryption_key = secret;
     return options;
 }
