@@ -209,6 +209,7 @@ static bench_answer counters(bench_db *db, bench_counters *out_counters)
     *out_counters = (bench_counters){{
         {"file.bytes", s.file_bytes, false},
         {"file.used.bytes", s.used_bytes, false},
+        {"file.mapped.bytes", s.mapped_bytes, false},
         {"pages", s.pages, false},
         {"pages.compressed", s.compressed_pages, false},
         {"cache.used.bytes", s.cache_bytes, false},

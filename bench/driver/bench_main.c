@@ -214,19 +214,34 @@ static bench_answer run_workload(struct run *run, bench_stage *stage, size_t at)
     return fflush(stdout) == 0 ? BENCH_OK : bench_fail("cannot print: %s", strerror(errno));
 }
 
+/* sdb reads through its cache where it cannot map the file. Other engines do not report it. */
+static bool is_unmapped(const bench_stage *stage)
+{
+    for (const bench_counter *counter = stage->totals.at; counter->name; counter++)
+        if (strcmp(counter->name, "file.mapped.bytes") == 0) return counter->value == 0;
+    return false;
+}
+
 /* After a failure, a database that is kept stays as it is. Any other is started afresh. */
 static void run_workloads(struct run *run, bench_stage *stage)
 {
     const bench_flags *flags = &run->flags;
+    bool has_mapped = false;
 
     print_head(run, stage);
     for (size_t i = 0; i < flags->workload_count; i++) {
-        if (run_workload(run, stage, i) == BENCH_OK) continue;
+        const bench_answer answer = run_workload(run, stage, i);
+
+        has_mapped |= stage->totals.at[0].name && !is_unmapped(stage);
+        if (answer == BENCH_OK) continue;
         fail(run, stage, flags->workloads[i]->name);
         if (flags->keep_db || flags->program->cancelled()) return;
         bench_stage_done(stage);
         bench_stage_init(stage, &run->config, stage->engine);
     }
+    if (run->config.mmap_read && !run->config.direct && !has_mapped && is_unmapped(stage))
+        bench_note(run->notes, "--mmap_read had no effect: no workload of %s read through a "
+                               "mapping", stage->engine->name);
     if (flags->statistics && stage->engine->counters &&
         print_counters(run, stage, false) != BENCH_OK)
         fail(run, stage, "statistics");

@@ -54,6 +54,18 @@ ok "and writes it" test "$(counter wal.bytes)" -gt 50000
 bench --benchmarks=fillseq,stats --disable_wal --sync
 like "$status:$err" '0:*--disable_wal has no effect: durable*' "so does --sync"
 ok "which writes it too" test "$(counter wal.bytes)" -gt 50000
+for engine in sdb sdb-lsm; do
+    bench --engine=$engine --benchmarks=readrandom,stats --num=20000 --cache_mb=1
+    copied=$(counter bytes.read)
+    bench --engine=$engine --benchmarks=readrandom,stats --num=20000 --cache_mb=1 --mmap_read
+    if [ "$(counter file.mapped.bytes)" = 0 ]; then
+        like "$status:$err" '0:*--mmap_read had no effect*' "a note says that nothing was mapped"
+    else
+        ok "--mmap_read reads $engine in place" test "$(counter bytes.read)" -lt $((copied / 4))
+    fi
+done
+bench --benchmarks=fillseq --mmap_read
+like "$status:$err" '0:*--mmap_read had no effect*' "a fill reads nothing through a mapping"
 bench --benchmarks=fillseq --mmap_read=maybe
 like "$status:$err" '0:*--mmap_read has no effect: it must be*' "any value of --mmap_read runs"
 bench --benchmarks=stats --mmap_read --use_direct_reads
