@@ -478,25 +478,11 @@ static sdb_status step_on(sdb_cursor *c, bool moved, sdb_slice *out_key, sdb_sli
     return SDB_OK;
 }
 
-static inline bool step_to_mapped(sdb_cursor *c, struct bytes *out_value)
-{
-    const sdb_db *db = c->txn->db;
-    struct mapped_slot *pin =
-        pager_mmap_limit(db->pager) ? sdb__scan_step_mapped(&c->scan, c->direction < 0) : NULL;
-
-    if (!pin) return false;
-    value_unpin(db->allocator, &c->value.pinned);
-    c->value.pinned.mapped = pin;
-    *out_value = pinned_bytes(db, &c->value.pinned);
-    return true;
-}
-
 /* One step of the scan, on which the cursor stands and which alone has entries. */
 static sdb_status step(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_value)
 {
     struct bytes value;
-    bool moved = sdb__scan_step(&c->scan, c->direction < 0, &value) ||
-                 (out_value && !c->omits_large && step_to_mapped(c, &value));
+    bool moved = sdb__scan_step(&c->scan, c->direction < 0, &value);
 
     if (!moved || cursor_is_outside(c, view(&c->scan.key)) || c->txn->reads.active)
         return step_on(c, moved, out_key, out_value);
@@ -640,12 +626,26 @@ static __attribute__((noinline)) sdb_status check_step(sdb_cursor *c, struct byt
     return return_entry(c, value, out_key, out_value);
 }
 
+/* A read-only step that was not short. Its entry may have a mapped value. */
+static __attribute__((noinline)) sdb_status step_further(sdb_cursor *c, sdb_slice *out_key,
+                                                         sdb_slice *out_value)
+{
+    const sdb_db *db = c->txn->db;
+    struct mapped_slot *pin = pager_mmap_limit(db->pager) && out_value && !c->omits_large
+                                  ? sdb__scan_step_mapped(&c->scan, c->direction < 0) : NULL;
+
+    if (!pin) return step(c, out_key, out_value);
+    value_unpin(db->allocator, &c->value.pinned);
+    c->value.pinned.mapped = pin;
+    return check_step(c, pinned_bytes(db, &c->value.pinned), out_key, out_value);
+}
+
 sdb_status sdb_cursor_next(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_value)
 {
     struct bytes value;
 
-    if (!is_read_only_step(c, 1) || !scan_step_short(&c->scan, false, &value))
-        return move_next(c, out_key, out_value);
+    if (!is_read_only_step(c, 1)) return move_next(c, out_key, out_value);
+    if (!scan_step_short(&c->scan, false, &value)) return step_further(c, out_key, out_value);
     if (c->bounds.has_upper) return check_step(c, value, out_key, out_value);
     return return_entry(c, value, out_key, out_value);
 }
@@ -654,8 +654,8 @@ sdb_status sdb_cursor_prev(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_val
 {
     struct bytes value;
 
-    if (!is_read_only_step(c, -1) || !scan_step_short(&c->scan, true, &value))
-        return move_prev(c, out_key, out_value);
+    if (!is_read_only_step(c, -1)) return move_prev(c, out_key, out_value);
+    if (!scan_step_short(&c->scan, true, &value)) return step_further(c, out_key, out_value);
     if (c->bounds.has_lower) return check_step(c, value, out_key, out_value);
     return return_entry(c, value, out_key, out_value);
 }

@@ -15,7 +15,7 @@
 #include "index/kv/read/read.h"
 #include "index/kv/read/scan_step.h"
 
-enum { PREFETCHED_VALUES = 8 };
+enum { PREFETCHED_VALUES = 16, PREFETCH_DISTANCE = 4 };
 
 static inline bool has_key_room(const struct scan *scan, unsigned slot)
 {
@@ -187,15 +187,33 @@ bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value)
     return true;
 }
 
-/* A pin's atomic operations keep the processor from overlapping the misses of several steps. */
-static inline void prefetch_mapped(const struct scan *scan, unsigned slot)
+/*
+ * Prefetches the values of the next cells. A pin's atomic operation waits for all earlier loads and
+ * address translations, so these overlap only if they start together.
+ */
+static __attribute__((noinline)) void prefetch_mapped(const struct scan *scan, bool before)
 {
-    enum node_kind kind;
+    const struct btree_leaf *leaf = &scan->leaf;
+    const unsigned left = before ? scan->slot - leaf->from : leaf->to - scan->slot;
+    const unsigned end = PREFETCH_DISTANCE + PREFETCHED_VALUES;
+    const struct mapped_slot *slots[PREFETCHED_VALUES];
+    unsigned found = 0;
 
-    if (slot < scan->leaf.from || slot >= scan->leaf.to) return;
-    const struct bytes payload = node_payload(scan->leaf.node, slot, &kind);
+    for (unsigned i = PREFETCH_DISTANCE; i < end && i < left; i++) {
+        enum node_kind kind;
+        const struct bytes payload =
+            node_payload(leaf->node, before ? scan->slot - 1 - i : scan->slot + i, &kind);
 
-    if (kind == NODE_EXTENT) mapped_prefetch(scan->tree->pager, get_u64(payload.data));
+        if (kind != NODE_EXTENT) continue;
+        slots[found] = mapped_slot_of(scan->tree->pager, get_u64(payload.data));
+        __builtin_prefetch(slots[found]);
+        found += slots[found] != NULL;
+    }
+    for (unsigned i = 0; i < found; i++) {
+        const uint64_t state = atomic_load_explicit(&slots[i]->state, memory_order_relaxed);
+
+        if (state) __builtin_prefetch(mapped_address(scan->tree->pager, state));
+    }
 }
 
 struct mapped_slot *sdb__scan_step_mapped(struct scan *scan, bool before)
@@ -208,8 +226,8 @@ struct mapped_slot *sdb__scan_step_mapped(struct scan *scan, bool before)
     struct mapped_slot *pin = kind == NODE_EXTENT ? scan_pin_mapped(scan, payload) : NULL;
 
     if (!pin) return NULL;
-    prefetch_mapped(scan, before ? slot - PREFETCHED_VALUES : slot + PREFETCHED_VALUES);
     stand_at_plain(scan, before, slot);
+    if (slot % PREFETCHED_VALUES == 0) prefetch_mapped(scan, before);
     return pin;
 }
 
