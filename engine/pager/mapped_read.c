@@ -27,6 +27,24 @@ void sdb__pager_set_mmap_limit(struct pager *p, uint64_t bytes)
     (void)pthread_mutex_unlock(&p->map_lock);
 }
 
+static _Thread_local unsigned suspensions;
+
+void sdb__mapped_reads_suspend(void)
+{
+    suspensions++;
+}
+
+void sdb__mapped_reads_resume(void)
+{
+    assert(suspensions > 0);
+    suspensions--;
+}
+
+bool sdb__mapped_reads_are_suspended(void)
+{
+    return suspensions && !MUTANT(old_verification_always_trusted);
+}
+
 static bool extend_view(struct pager *p, uint64_t end)
 {
     const uint64_t limit = pager_mmap_limit(p);
@@ -114,7 +132,8 @@ struct mapped_slot *sdb__mapped_load_extent(struct pager *p, uint64_t id,
 {
     struct mapped_slot *slot = NULL;
 
-    if (!pager_mmap_limit(p) || id == PAGE_NONE || sdb__pager_extents_are_uncached()) return NULL;
+    if (!mapped_reads_are_on(p) || id == PAGE_NONE || sdb__pager_extents_are_uncached())
+        return NULL;
     (void)pthread_mutex_lock(&p->map_lock);
     const struct map_entry entry = pool_entry_locked(p, id);
 

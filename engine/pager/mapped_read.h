@@ -30,6 +30,21 @@ static inline uint64_t pager_mmap_limit(const struct pager *pager)
     return atomic_load_explicit(&resident_of(pager)->mapped.limit_bytes, memory_order_relaxed);
 }
 
+/*
+ * Between these calls, which nest, this thread reads through the cache. They are for work that must
+ * notice damage since an earlier verification: bulk copies, which store their input under new
+ * checksums, and reads that make sure of a page before it is changed.
+ */
+void sdb__mapped_reads_suspend(void);
+void sdb__mapped_reads_resume(void);
+bool sdb__mapped_reads_are_suspended(void);
+
+/* Whether this thread may read through the mapping. The lock-free calls below do not ask. */
+static inline bool mapped_reads_are_on(const struct pager *pager)
+{
+    return pager_mmap_limit(pager) && !sdb__mapped_reads_are_suspended();
+}
+
 static inline const uint8_t *mapped_address(const struct pager *pager, uint64_t state)
 {
     return atomic_load_explicit(&resident_of(pager)->mapped.start, memory_order_acquire) +
@@ -78,7 +93,7 @@ bool sdb__mapped_verify_page(struct pager *pager, uint64_t id);
 /* mapped_look_verified, after verifying the page if this is its first use. */
 static inline bool mapped_look(struct pager *pager, uint64_t id, struct optimistic *out_seen)
 {
-    return OPTIMISTIC && pager_mmap_limit(pager) &&
+    return OPTIMISTIC && mapped_reads_are_on(pager) &&
            (mapped_look_verified(pager, id, out_seen) ||
             (sdb__mapped_verify_page(pager, id) && mapped_look_verified(pager, id, out_seen)));
 }
@@ -105,15 +120,6 @@ static inline struct mapped_slot *mapped_pin_extent(const struct pager *pager, u
     if (slot->size != size || slot_offset(state) + size > pager_mmap_limit(pager))
         mapped_unpin(&slot);
     return slot;
-}
-
-/* Prefetches the first bytes of an extent, if it is mapped. */
-static inline void mapped_prefetch(const struct pager *pager, uint64_t id)
-{
-    const struct mapped_slot *slot = mapped_slot_of(pager, id);
-    const uint64_t state = slot ? atomic_load_explicit(&slot->state, memory_order_relaxed) : 0;
-
-    if (state) __builtin_prefetch(mapped_address(pager, state));
 }
 
 /* Maps, verifies and pins an extent, if `id` still names it. The caller holds no latch. */

@@ -22,8 +22,8 @@
 #include "index/btree/btree_inner.h"
 
 /*
- * Cells that are brought near when a part of a leaf is copied, be it less: whoever goes on finds
- * them on their way.
+ * Cells that are prefetched when a part of a leaf is copied, unless only one is wanted. A reader
+ * that goes on finds them on their way.
  */
 enum { ASKED = 12 };
 
@@ -79,7 +79,7 @@ static void ask_for_cells(struct node n, unsigned slot, bool before, unsigned mo
 {
     unsigned count = node_count(n);
     unsigned left = before ? slot : slot < count ? count - slot : 0;
-    unsigned ask = most < ASKED ? ASKED : most, from, to;
+    unsigned ask = most > 1 && most < ASKED ? ASKED : most, from, to;
 
     if (ask > left) ask = left;
     from = before ? slot - ask : slot;

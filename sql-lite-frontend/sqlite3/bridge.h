@@ -30,6 +30,12 @@ bool bridge_is_inherited(sqlite3 *db);
 /* SQLITE_NOTADB if the database is encrypted, and the connection does not have its key. */
 int bridge_check_unlocked(sqlite3 *db);
 
+/*
+ * Makes the commits durable of each database without a log that the connection may write. A failure
+ * is returned once, so that the caller can leave the connection open, and a second close ends it.
+ */
+int bridge_sync_before_close(sqlite3 *db);
+
 /* For settings, functions and modules. Reading and writing data needs bridge_call. */
 sdb_sql *bridge_sql(const sqlite3 *db);
 

@@ -5,6 +5,7 @@
 #include <sdb/guard.h>
 #include <sdb/locking.h>
 
+#include "index/kv/core/above.h"
 #include "index/kv/core/priority.h"
 #include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
@@ -223,5 +224,21 @@ int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
         code = run_writing_call(db, use == BRIDGE_WRITE_TXN, &call);
     shim_waits_end(&waits);
     if (code == SQLITE_OK) *out_status = call.status;
+    return code;
+}
+
+int bridge_sync_before_close(sqlite3 *db)
+{
+    sdb_status status = SDB_OK;
+
+    if (!db || !db->database || db->has_failed_sync || shim_is_inherited(db)) return SQLITE_OK;
+    shim_lock(db);
+    for (const struct hold *hold = db->holds; hold && status == SDB_OK; hold = hold->next)
+        if (!db->readonly && sdb__db_options(hold->database->db)->flags & SDB_OPEN_NO_LOG)
+            status = sdb_sync(hold->database->db);
+    const int code = status == SDB_OK ? SQLITE_OK : shim_note(db, status);
+
+    db->has_failed_sync = code != SQLITE_OK;
+    shim_unlock(db);
     return code;
 }

@@ -54,6 +54,7 @@ static void free_database(struct database *d)
     if (d->forks == shim_forks) {
         const sdb_status closed = sdb_close(d->db);
 
+        if (closed != SDB_OK) sqlite3_log(SQLITE_IOERR, "%s", sdb_errmsg());
         if (d->temporary && (!d->scratch_vfs || shim_scratch_end(d, closed)))
             (void)unlink(d->temporary);
         (void)pthread_mutex_destroy(&d->mutex);
@@ -680,11 +681,10 @@ int sqlite3_close(sqlite3 *db)
     shim_lock(db);
     shim_disconnect_tables(db);
     shim_unlock(db);
-    if (db->stmts || db->blobs)
+    if (db->stmts || db->blobs || db->backups)
         return shim_fail(db, SQLITE_BUSY,
                          "unable to close due to unfinalized statements or unfinished backups");
-    if (db->backups) return shim_fail(db, SQLITE_BUSY, "unable to close due to unfinalized "
-                                      "statements or unfinished backups");
+    if (bridge_sync_before_close(db) != SQLITE_OK) return sqlite3_errcode(db);
     release(db);
     return SQLITE_OK;
 }

@@ -143,7 +143,7 @@ int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, s
 
 unsigned shim_sharing_flags(const struct place *place)
 {
-    if (place->skips_log) return SDB_OPEN_NO_LOG;
+    if (place->skips_log && !place->readonly) return SDB_OPEN_NO_LOG;
     return SDB_OPEN_SHARED | SDB_OPEN_LAZY | (shim_takes_turns ? SDB_OPEN_TAKE_TURNS : 0);
 }
 

@@ -332,6 +332,8 @@ class Connection extends Session {
       this.#original.#closingClones.delete(this);
     } else {
       this.scheduler.drain();
+      this.request(Op.syncBeforeClose);
+      this.send();
     }
     this.disconnect(reason);
     this.ownership.close();

@@ -56,6 +56,12 @@ static sdb_status check_archive(struct session *s, struct wire_reader *in)
     return SDB_OK;
 }
 
+static sdb_status sync_before_close(struct session *s, struct wire_reader *in)
+{
+    (void)in;
+    return session_check(s, bridge_sync_before_close(s->db));
+}
+
 /* -> whether the original of this reader has switched to another database */
 static sdb_status is_stale(struct session *s, struct wire_reader *in)
 {
@@ -184,6 +190,7 @@ static sdb_status check_replaceable(struct session *s, struct wire_reader *in)
 const struct operation database_operations[] = {
     {"open", open_database, ACCESS_NONE},
     {"checkArchive", check_archive, ACCESS_NONE},
+    {"syncBeforeClose", sync_before_close, ACCESS_NONE},
     {"isStale", is_stale, ACCESS_NONE},
     {"allowSchemaWrites", allow_schema_writes, ACCESS_NONE},
     {"beginConcurrent", begin_concurrent, ACCESS_NONE},

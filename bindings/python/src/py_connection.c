@@ -60,10 +60,18 @@ void connection_set_database(Connection *self, sqlite3 *db)
 
 static bool lock_and_close(Connection *self)
 {
+    int code;
+
     if (!connection_lock(self)) return false;
     if (self->depth > 1) {
         connection_leave(self);
         return misuse("cannot close a connection from within one of its calls");
+    }
+    WITHOUT_GIL(code = bridge_sync_before_close(self->db));
+    if (code != SQLITE_OK) {
+        raise_error(sqlite3_extended_errcode(self->db), sqlite3_errmsg(self->db));
+        connection_leave(self);
+        return false;
     }
     connection_close_database(self);
     return true;

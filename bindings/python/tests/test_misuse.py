@@ -4,6 +4,7 @@ import gc
 import itertools
 import os
 import random
+import resource
 import warnings
 import weakref
 from unittest import mock
@@ -59,6 +60,32 @@ class MisuseTest(DatabaseTest):
         for size in -1, "1; DROP TABLE t", 2**63:
             with self.assertRaisesRegex(ValueError, "mmap_size must be"):
                 sdb.connect(path, mmap_size=size)
+
+    def test_a_close_without_a_log_reports_a_full_disk(self) -> None:
+        path = self.path + ".other"
+        db = sdb.connect(path, no_log=True)
+        db.executescript("CREATE TABLE t(a); "
+                         "INSERT INTO t SELECT randomblob(500) FROM generate_series(1, 4000)")
+        limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (os.path.getsize(path), limits[1]))
+        try:
+            self.assertRaisesRegex(sdb.OperationalError, "full|large", db.close)
+        finally:
+            resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+        db.close()
+        db = sdb.connect(path)
+        self.assertEqual(db.execute("SELECT count(*) FROM t").fetchall(), [(4000,)])
+        db.close()
+
+    def test_a_reader_ignores_no_log(self) -> None:
+        path = self.path + ".other"
+        sdb.connect(path).executescript("CREATE TABLE t(a)").connection.close()
+        reader = sdb.connect(f"file:{path}?mode=ro", uri=True, no_log=True)
+        writer = sdb.connect(path, autocommit=True)
+        writer.execute("INSERT INTO t VALUES (1)")
+        self.assertEqual(reader.execute("SELECT a FROM t").fetchall(), [(1,)])
+        reader.close()
+        writer.close()
 
     def test_writers_must_agree_on_the_log(self) -> None:
         path = self.path + ".other"

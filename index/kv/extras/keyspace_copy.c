@@ -15,6 +15,7 @@
 #include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/mapped_read.h"
 #include "index/btree/btree_clone.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/replicating.h"
@@ -119,8 +120,11 @@ sdb_status sdb__keyspace_copy(struct keyspace_copy *copy, sdb_keyspace *source,
 
     assert(target->db == copy->to->db && source->db == copy->from->db);
     TRY(sdb__txn_may_read(copy->from, source));
+    sdb__mapped_reads_suspend();
     if (may_copy_pages(copy, source, target)) status = copy_tree_pages(copy, source, target);
-    return status == SDB_END ? copy_tree_entries(copy, source, target) : status;
+    if (status == SDB_END) status = copy_tree_entries(copy, source, target);
+    sdb__mapped_reads_resume();
+    return status;
 }
 
 sdb_status sdb__keyspace_copy_finish(struct keyspace_copy *copy, uint32_t features)

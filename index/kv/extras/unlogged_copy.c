@@ -13,6 +13,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/mapped_read.h"
 #include "engine/pager/uncached.h"
 #include "index/btree/btree_build.h"
 #include "index/btree/btree_clone.h"
@@ -242,8 +243,10 @@ sdb_status sdb__unlogged_copy_keyspace(struct unlogged_copy *copy, sdb_keyspace 
 
     assert(source->db == copy->from->db && target->db == copy->to);
     sdb__pager_bypass_cache(true);
+    sdb__mapped_reads_suspend();
     status = target->lsm ? load_run(&f) : clone_pages(&f);
     if (status == SDB_END) status = build_tree(&f);
+    sdb__mapped_reads_resume();
     sdb__pager_bypass_cache(false);
     return status == SDB_OK ? sdb__flush_unlogged(copy->to, &copy->batch) : status;
 }

@@ -21,6 +21,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/mapped_read.h"
 
 enum { SLICE_TABLES = 8 }; /* of each part */
 enum { LOOK_EACH = 1024 }; /* entries after which it is asked whether to go on */
@@ -316,8 +317,11 @@ static sdb_status fill_part(struct lsm_merge *m, struct lsm_part *part, unsigned
 static sdb_status merge_part(void *context, size_t index, unsigned seat)
 {
     struct lsm_merge *m = context;
-    sdb_status status = fill_part(m, &m->parts[index], seat);
+    sdb_status status;
 
+    sdb__mapped_reads_suspend();
+    status = fill_part(m, &m->parts[index], seat);
+    sdb__mapped_reads_resume();
     if (status == SDB_OK) return SDB_OK;
     /* the first that fails has the word; the others end because of it */
     return atomic_exchange(&m->stopped, true) ? SDB_OK : status;

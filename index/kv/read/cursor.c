@@ -631,7 +631,7 @@ static __attribute__((noinline)) sdb_status step_further(sdb_cursor *c, sdb_slic
                                                          sdb_slice *out_value)
 {
     const sdb_db *db = c->txn->db;
-    struct mapped_slot *pin = pager_mmap_limit(db->pager) && out_value && !c->omits_large
+    struct mapped_slot *pin = c->scan.maps_values && out_value && !c->omits_large
                                   ? sdb__scan_step_mapped(&c->scan, c->direction < 0) : NULL;
 
     if (!pin) return step(c, out_key, out_value);

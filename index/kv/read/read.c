@@ -77,7 +77,8 @@ static sdb_status find_extent(struct reading *r, const struct btree_value *value
 
     r->extent_id = value->extent;
     if (r->range ? r->range->size != 0 : r->value != NULL) {
-        r->pinned.mapped = mapped_pin_extent(pager, value->extent, value->size);
+        if (mapped_reads_are_on(pager))
+            r->pinned.mapped = mapped_pin_extent(pager, value->extent, value->size);
         if (!r->pinned.mapped)
             r->pinned.cached = r->range ? sdb__extent_cache_find_range(pager, value->extent,
                                                                        r->range->offset,

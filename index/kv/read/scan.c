@@ -229,6 +229,7 @@ static sdb_status load(struct scan *scan, struct btree_place place, bool before,
     if (side == START_AFTER_PREFIX && place.key.size) scan->walk.start.size--;
     scan->prefetch_left = 0;
     scan->extent_stamp = sdb__extent_cache_stamp(scan->tree->pager);
+    scan->maps_values = mapped_reads_are_on(scan->tree->pager);
     scan->walk.side = side;
     scan->walk.backward = before;
     if (!MUTANT(scan_led_by_an_old_place)) scan->at = UINT_MAX; /* it has passed nothing here */
@@ -538,7 +539,8 @@ static sdb_status move_backward(struct scan *scan)
 static void start_batches(struct scan *scan)
 {
     note_range_length(scan);
-    scan->cells = scan->cells_first;
+    scan->cells = scan->has_turned ? 1 : scan->cells_first;
+    scan->has_turned = false;
     scan->version_limit = VERSIONS_FIRST;
 }
 
@@ -614,6 +616,7 @@ bool sdb__scan_turn(struct scan *scan)
     scan->walk.backward = backward;
     scan->leaf.slot = scan->slot = backward ? scan->at : scan->at + 1;
     scan->cells = scan->cells_first;
+    scan->has_turned = true;
     scan->prefetch_left = 0;
     begin_ahead(scan, backward);
     sdb__btree_leaf_prefetch(&scan->leaf, scan->slot, backward);

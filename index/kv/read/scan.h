@@ -42,6 +42,7 @@ struct scan {
     struct scan *leader;  /* of one of them: no other has a key in the rest of its leaf; or NULL */
     struct btree_leaf leaf;
     uint64_t extent_stamp; /* sdb__extent_cache_stamp before the leaf was copied */
+    bool maps_values;      /* mapped_reads_are_on, at that time */
     struct btree_ahead ahead;
     const uint8_t *prefetch; /* the next leaf; only a hint, never read */
     size_t prefetch_left;    /* bytes at its start that are still to be prefetched */
@@ -56,6 +57,7 @@ struct scan {
     size_t version; /* likewise */
     unsigned cells; /* how many it copies next, if there are as many; 0: whole leaves */
     unsigned cells_first; /* how many a seek copies */
+    bool has_turned;      /* since the last seek; the next one then copies a single cell */
     struct buffer room, bound; /* keys being worked on */
     struct bytes lower, upper; /* of sdb__scan_limit */
     bool has_lower, has_upper;

@@ -79,7 +79,7 @@ sdb_status sdb__scan_pin_value(struct scan *scan, struct read_value *large, stru
     sdb_db *db = scan->keyspace->db;
     struct value_pin *pin = &large->pinned;
 
-    pin->mapped = scan_pin_mapped(scan, *out_value);
+    if (scan->maps_values) pin->mapped = scan_pin_mapped(scan, *out_value);
     if (!pin->mapped) pin->cached = sdb__extent_cache_find(db->pager, get_u64(out_value->data));
     if (pin->cached && pin->cached->stamp > scan->extent_stamp && !MUTANT(reused_extent_scanned))
         value_unpin(db->allocator, pin);

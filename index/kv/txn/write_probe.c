@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/pager/mapped_read.h"
 #include "index/btree/btree_append.h"
 #include "index/btree/btree_buffered.h"
 #include "index/btree/node.h"
@@ -137,7 +138,11 @@ sdb_status sdb__writes_probe(sdb_db *db, const struct write_set *writes)
 
     if (db->is_memory || sdb__pager_is_all_cached(db->pager)) return SDB_OK;
     plan.cells = 0;
+    const bool is_mapped = pager_mmap_limit(db->pager) != 0;
+
+    if (is_mapped) sdb__mapped_reads_suspend();
     status = sdb__commit_each_key(writes, probe_op, &probe);
+    if (is_mapped) sdb__mapped_reads_resume();
     if (probe.sound) sdb__mem_free(db->allocator, probe.sound);
     return status;
 }

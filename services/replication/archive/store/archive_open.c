@@ -130,6 +130,8 @@ static sdb_status check_database_options(const char *path, const sdb_options *gi
                                  "an object store");
     if (out->flags & SDB_OPEN_READONLY)
         return FAIL(SDB_INVALID, "a database with an archive cannot be opened read-only");
+    if (out->flags & SDB_OPEN_NO_LOG)
+        return FAIL(SDB_INVALID, "a log archive needs a log, so SDB_OPEN_NO_LOG cannot be used");
     out->flags &= ~(unsigned)SDB_OPEN_READONLY_FALLBACK;
     return SDB_OK;
 }

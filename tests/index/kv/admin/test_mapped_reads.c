@@ -13,6 +13,7 @@
 #include "engine/platform/os.h"
 #include "index/btree/btree_inner.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/extras/clean_copy.h"
 #include "tests/index/kv/admin/erasure_fixture.h"
 
 enum { SMALL = 300, LARGE = 9000, KEY_SIZE = 8, KEYS = 400, MANY_KEYS = 12000, STRIDE = 2503 };
@@ -177,8 +178,10 @@ static void flip_byte_of_value(unsigned number, size_t size)
     uint8_t *found = memmem(file, (size_t)file_size, value, size);
 
     ck_assert(found);
-    found[size / 2] ^= 1;
-    ck_assert_int_eq(pwrite(fd, found, size, found - file), (ssize_t)size);
+    for (; found; found = memmem(found, (size_t)(file + file_size - found), value, size)) {
+        found[size / 2] ^= 1;
+        ck_assert_int_eq(pwrite(fd, found, size, found - file), (ssize_t)size);
+    }
     (void)close(fd);
 }
 
@@ -199,6 +202,42 @@ START_TEST(damage_is_reported_at_every_read)
     sdb_cursor_close(cursor);
     sdb_txn_abort(txn);
     expect_get(0, size, 0);
+}
+END_TEST
+
+/* Stands for a disk that returns other bytes when the kernel reads an evicted page again. */
+static void damage_verified_value(size_t size)
+{
+    store_values(size, 0);
+    if (keyspace->lsm) OK(sdb_compact(keyspace, 0, NULL, NULL));
+    OK(sdb_checkpoint(db));
+    empty_cache();
+    expect_get(201, size, 0);
+    flip_byte_of_value(201, size);
+}
+
+START_TEST(later_damage_fails_a_write_before_it_is_logged)
+{
+    damage_verified_value(SMALL);
+    IS(sdb_put(NULL, keyspace, key_of(201), TEXT("new")), SDB_CORRUPT);
+    put_value(NULL, 0, SMALL, 1);
+}
+END_TEST
+
+START_TEST(later_damage_does_not_reach_a_copy)
+{
+    damage_verified_value(size_of_case(_i));
+    IS(sdb__clean_copy_to_file(db, kv_in(&folder, "copy"), &(struct clean_copy_options){0}),
+       SDB_CORRUPT);
+}
+END_TEST
+
+START_TEST(later_damage_does_not_pass_a_compaction)
+{
+    keyspace = kv_make(db, "lsm", SDB_ENGINE_LSM);
+    damage_verified_value(SMALL);
+    for (unsigned i = 0; i < KEYS; i += 2) put_value(NULL, i, SMALL, 1);
+    IS(sdb_compact(keyspace, 0, NULL, NULL), SDB_CORRUPT);
 }
 END_TEST
 
@@ -475,6 +514,9 @@ int main(void)
     if (OPTIMISTIC && can_map()) {
         tcase_add_loop_test(cases, stored_data_is_read_without_the_cache, 0, 4);
         tcase_add_loop_test(cases, nothing_is_mapped_beyond_the_limit, 0, 3);
+        tcase_add_test(cases, later_damage_fails_a_write_before_it_is_logged);
+        tcase_add_loop_test(cases, later_damage_does_not_reach_a_copy, 0, 2);
+        tcase_add_test(cases, later_damage_does_not_pass_a_compaction);
         tcase_add_test(cases, readers_see_buffered_changes);
         tcase_add_test(cases, an_id_that_was_reused_is_not_mapped);
         tcase_add_test(cases, an_outdated_address_stays_readable);
