@@ -327,6 +327,8 @@ sdb_status sdb__btree_split(const struct btree *tree, struct bytes whole, unsign
         page = child;
     }
     if (has_parent) unlatch(tree, &parent, true);
+    if (status == SDB_OK && depth == 0 && node_is_last(node_of(tree, &page)))
+        sdb__btree_remember_last(tree, &page);
     unlatch(tree, &page, true);
     return status;
 }

@@ -221,4 +221,7 @@ static inline void unlatch(const struct btree *tree, const struct page *page, bo
         sdb__pager_unlatch_shared(tree->pager, page);
 }
 
+/* Sets tree->last_leaf to the last leaf, which is latched exclusively and is unlatched next. */
+void sdb__btree_remember_last(const struct btree *tree, const struct page *leaf);
+
 #endif

@@ -9,7 +9,7 @@
  *   freed only while the leaf that leads to it is latched exclusively, and is empty. I3 the leaf
  *   remembered in last_leaf is, if its version is still the one remembered, the last one of the
  *   tree: whatever makes it another, or cuts it off, latches it exclusively.
- * Costs: one descent; three when a page splits.
+ * Costs: one descent; three when a page splits. A key behind all others needs only the split's.
  * Not here: what becomes of old values (the visitor knows).
  */
 #include <assert.h>
@@ -156,8 +156,7 @@ static bool is_at_slot(struct node n, unsigned slot, struct bytes key)
 
 enum { VERSION_BITS = 24 };
 
-/* Remembers a latched leaf, which is about to be unlatched, as the one that took the last key. */
-static void remember_last(const struct btree *tree, const struct page *leaf)
+void sdb__btree_remember_last(const struct btree *tree, const struct page *leaf)
 {
     uint64_t version = sdb__pager_version(tree->pager, leaf) + 1;
 
@@ -167,15 +166,15 @@ static void remember_last(const struct btree *tree, const struct page *leaf)
                               memory_order_relaxed);
 }
 
-/* Whether a latched leaf is the tree's last one, and the key comes behind all that it has. */
-static bool is_behind_all(const struct btree *tree, const struct page *leaf, struct bytes key)
+/* Whether a node is the tree's last leaf, and the key comes behind all that it has. */
+static inline bool is_behind_all(const struct btree *tree, struct node n, struct bytes key)
 {
-    struct node n = node_of(tree, leaf);
+    const unsigned count = node_count(n);
     struct bytes greatest;
 
-    if (node_tree(n) != tree->id || node_level(n) || !node_is_last(n) || !node_count(n))
-        return false;
-    greatest = node_suffix(n, node_count(n) - 1); /* the last leaf has no prefix */
+    if (node_tree(n) != tree->id || node_level(n) || !node_is_last(n)) return false;
+    if (!count) return sdb__btree_holds(n, key, false);
+    greatest = node_suffix(n, count - 1); /* the last leaf has no prefix */
     return compare_bytes(key.data, key.size, greatest.data, greatest.size) > 0;
 }
 
@@ -192,20 +191,19 @@ static inline bool find_last_leaf(const struct btree *tree, struct page *out_lea
 
 bool sdb__btree_last_leaf_takes(const struct btree *tree, struct bytes key, size_t payload_bytes)
 {
+    struct optimistic seen;
     struct page leaf;
     uint64_t version;
 
     if (!tree->last_leaf || !find_last_leaf(tree, &leaf, &version) ||
         key.size > btree_key_most(sdb__pager_page_size(tree->pager)) ||
-        sdb__pager_latch_shared(tree->pager, leaf.id, &leaf) != SDB_OK)
+        !sdb__optimistic_look(tree->pager, leaf.id, &seen))
         return false;
-    const struct node n = node_of(tree, &leaf);
-    const bool takes =
-        sdb__pager_version(tree->pager, &leaf) == version && is_behind_all(tree, &leaf, key) &&
-        (sdb__node_room(n) >= cell_need(n, key, payload_bytes) || MUTANT(full_last_leaf_takes_key));
+    const struct node n = seen_node(tree, &seen);
 
-    unlatch(tree, &leaf, false);
-    return takes;
+    if (sdb__node_room(n) < cell_need(n, key, payload_bytes) && !MUTANT(full_last_leaf_takes_key))
+        return false;
+    return is_behind_all(tree, n, key) && sdb__optimistic_holds(tree->pager, &seen);
 }
 
 /* Latches the leaf remembered, if the key comes behind all its others. */
@@ -218,7 +216,8 @@ static bool latch_last_leaf(const struct btree *tree, struct bytes key, struct p
         sdb__pager_latch_exclusive(tree->pager, leaf.id, &leaf) != SDB_OK)
         return false;
     /* What it is, is judged again: versions come back in the end. */
-    if (sdb__pager_version(tree->pager, &leaf) == version && is_behind_all(tree, &leaf, key)) {
+    if (sdb__pager_version(tree->pager, &leaf) == version &&
+        is_behind_all(tree, node_of(tree, &leaf), key)) {
         *out_leaf = leaf;
         return true;
     }
@@ -232,16 +231,19 @@ static bool take_last_leaf(const struct btree *tree, struct bytes key, struct bt
                            struct page *out_leaf)
 {
     if (!run || !run->tree) return tree->last_leaf && latch_last_leaf(tree, key, out_leaf);
-    if (run->tree != tree || !is_behind_all(tree, &run->leaf, key)) return false;
+    if (run->tree != tree || !is_behind_all(tree, node_of(tree, &run->leaf), key)) return false;
     *out_leaf = run->leaf;
     run->tree = NULL;
     return true;
 }
 
-/* Puts a key behind all others, if it is one and there is room. SDB_END: nothing was done. */
+/*
+ * Puts a key behind all others, if it is one and there is room. SDB_END: nothing was done; if only
+ * room is missing, *out_need is set to the size of the cell.
+ */
 static sdb_status put_last(const struct btree *tree, struct bytes key,
                            const struct btree_value *value, btree_visit_fn visit, void *context,
-                           struct btree_run *run)
+                           struct btree_run *run, size_t *out_need)
 {
     struct page leaf;
     sdb_status status;
@@ -251,7 +253,8 @@ static sdb_status put_last(const struct btree *tree, struct bytes key,
         return SDB_END;
     status = put_here(tree, &leaf, node_count(node_of(tree, &leaf)), false, key, value, visit,
                       context);
-    if (status == SDB_OK) remember_last(tree, &leaf);
+    if (status == SDB_OK) sdb__btree_remember_last(tree, &leaf);
+    if (status == SDB_END) *out_need = cell_need(node_of(tree, &leaf), key, payload_size(value));
     if (status == SDB_OK && run)
         *run = (struct btree_run){tree, leaf, 0};
     else
@@ -312,7 +315,7 @@ static sdb_status put(const struct btree *tree, struct bytes key,
 
             need = cell_need(n, part.here, payload_size(value));
             status = put_here(tree, &leaf, slot, found, part.here, value, visit, context);
-            if (status == SDB_OK && is_last) remember_last(tree, &leaf);
+            if (status == SDB_OK && is_last) sdb__btree_remember_last(tree, &leaf);
         }
         if (status == SDB_OK && run && depth == 0 && !part.is_long) {
             *run = (struct btree_run){tree, leaf, slot + 1};
@@ -383,9 +386,14 @@ sdb_status sdb__btree_put_run(const struct btree *tree, struct bytes key,
                               const struct btree_value *value, btree_visit_fn visit, void *context,
                               struct btree_run *run)
 {
-    sdb_status status = put_last(tree, key, value, visit, context, run);
+    size_t need = 0;
+    sdb_status status = put_last(tree, key, value, visit, context, run, &need);
     unsigned made = 0;
 
+    if (need) { /* the split remembers the new last leaf */
+        TRY(sdb__btree_split(tree, key, 0, need));
+        status = put_last(tree, key, value, visit, context, run, &need);
+    }
     if (status != SDB_END) return status;
     status = put(tree, key, value, visit, context, run, &made);
     if (status != SDB_OK) /* layers made for nothing */

@@ -9,6 +9,8 @@
  */
 #include "index/kv/writeset/ops.h"
 
+#include "engine/base/inline.h"
+
 #include <assert.h>
 #include <sdb/kv.h>
 
@@ -64,7 +66,7 @@ static bool read_timed(struct kv_op *op)
     return op->value.size == 0 && (form == OP_FORM_REAP || op->key.size == 0);
 }
 
-size_t sdb__op_read_any(const uint8_t *at, const uint8_t *end, struct kv_op *out_op)
+static APART size_t read_any_op(const uint8_t *at, const uint8_t *end, struct kv_op *out_op)
 {
     const uint8_t *from = at;
     uint64_t field[3];
@@ -90,6 +92,22 @@ size_t sdb__op_read_any(const uint8_t *at, const uint8_t *end, struct kv_op *out
     out_op->time = 0;
     if ((code & 0x7f) == OP_TIMED && !read_timed(out_op)) return 0;
     return (size_t)(at + field[1] + field[2] - from);
+}
+
+/* The next most common operation is a put whose value's size takes two bytes: up to 16 KiB. */
+size_t sdb__op_read_any(const uint8_t *at, const uint8_t *end, struct kv_op *out_op)
+{
+    enum { HEAD = 5 };
+
+    if (end - at < HEAD || at[0] != OP_PUT || (at[1] | at[2] | at[4]) & 0x80 || at[3] < 0x80 ||
+        !at[4])
+        return read_any_op(at, end, out_op);
+    const size_t key_size = at[2], value_size = (size_t)(at[3] & 0x7f) | (size_t)at[4] << 7;
+
+    if (HEAD + key_size + value_size > (size_t)(end - at)) return 0;
+    *out_op = (struct kv_op){.code = OP_PUT, .keyspace = at[1], .key = {at + HEAD, key_size},
+                             .value = {at + HEAD + key_size, value_size}};
+    return HEAD + key_size + value_size;
 }
 
 bool sdb__op_is_begun(const uint8_t *at, const uint8_t *end)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "engine/pager/optimistic.h"
 #include "index/btree/btree_append.h"
 #include "tests/index/btree/btree_fixture.h"
 #include "tests/lib/suite.h"
@@ -449,7 +450,7 @@ START_TEST(a_put_that_the_last_leaf_takes_latches_no_other_page)
         ck_assert(!sdb__btree_last_leaf_takes(&g.tree, key, 0)); /* it is there now */
         taken += takes;
     }
-    ck_assert_uint_gt(taken, KEYS * 9 / 10);
+    if (OPTIMISTIC) ck_assert_uint_gt(taken, KEYS * 9 / 10);
 }
 END_TEST
 
