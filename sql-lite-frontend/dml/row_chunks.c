@@ -13,6 +13,7 @@
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/keyspace.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/schema/chunks.h"
 
@@ -28,7 +29,8 @@ sdb_keyspace *sdb__writer_chunks(struct writer *w)
 
     if (w->chunks_version != version) {
         w->chunks = sdb__chunk_keyspace(writer_txn(w), w->table->keyspace);
-        w->chunks_version = version;
+        /* A dropped one is valid only for this snapshot, and is freed without a new version. */
+        w->chunks_version = w->chunks && atomic_load(&w->chunks->dropped) ? 0 : version;
     }
     return w->chunks;
 }

@@ -167,6 +167,35 @@ START_TEST(a_rollback_beside_another_transaction_leaves_no_chunk_keyspace)
 }
 END_TEST
 
+START_TEST(a_statement_does_not_keep_a_chunk_keyspace_that_only_its_snapshot_saw)
+{
+    sdb_stmt *replace;
+    sdb_sql *other;
+
+    open_file(false);
+    sdb_sql *sql = writer;
+
+    OK(sdb_sql_open(owner, NULL, &other));
+    OK(sdb_stmt_prepare(other, "REPLACE INTO t VALUES (1, zeroblob(?))", SDB_SQL_WHOLE, &replace,
+                        NULL));
+    DO("BEGIN; INSERT INTO t VALUES (2, zeroblob(5000))");
+    ck_assert_str_eq(sql_rows(other, "BEGIN; INSERT INTO t VALUES (3, 3)"), "");
+    DO("ROLLBACK");
+    OK(sdb_stmt_bind_int(replace, 1, 1));
+    IS(sdb_stmt_step(replace), SDB_END);
+    sdb_stmt_reset(replace);
+    ck_assert_str_eq(sql_rows(other, "ROLLBACK; BEGIN"), "");
+    OK(sdb_stmt_bind_int(replace, 1, 6000));
+    IS(sdb_stmt_step(replace), SDB_END);
+    sdb_stmt_reset(replace);
+    ck_assert_str_eq(sql_rows(other, "COMMIT"), "");
+    GIVES("SELECT length(a) FROM t; PRAGMA integrity_check", "6000;ok");
+    sdb_stmt_free(replace);
+    sdb_sql_close(other);
+    close_file();
+}
+END_TEST
+
 /* A crash leaves it empty. Release 0.5.0 then fills it without setting the bit. */
 START_TEST(a_chunk_keyspace_without_the_bit_is_dropped_only_if_empty)
 {
@@ -205,6 +234,7 @@ int main(void)
     tcase_add_loop_test(cases, a_rollback_leaves_the_chunks_of_another_writer, 0, 2);
     tcase_add_loop_test(cases, a_rollback_beside_another_transaction_leaves_no_chunk_keyspace, 0,
                         2);
+    tcase_add_test(cases, a_statement_does_not_keep_a_chunk_keyspace_that_only_its_snapshot_saw);
     tcase_add_loop_test(cases, a_chunk_keyspace_without_the_bit_is_dropped_only_if_empty, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
