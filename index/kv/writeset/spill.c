@@ -22,6 +22,7 @@
  */
 #include "index/kv/writeset/spill.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "engine/base/mutant.h"
@@ -126,26 +127,24 @@ static bool is_mostly_behind(const struct spill_run *run, uint64_t seq)
     return run->end_seq > seq && run->end_seq - seq >= seq - run->first_seq;
 }
 
-sdb_status sdb__spill_forget(struct spill *s, uint64_t seq)
+void sdb__spill_forget(struct spill *s, uint64_t seq)
 {
     size_t kept = 0;
 
-    if (seq == s->next_seq) return SDB_OK;
-    TRY(sdb__mem_reserve(s->allocator, &s->gaps, &s->gap_capacity, s->gap_count + 1,
-                         sizeof *s->gaps));
+    if (seq == s->next_seq) return;
     while (kept < s->range_count && s->ranges[kept].seq < seq) kept++;
     if (kept < s->range_count) sdb__spill_ranges_cut(s, kept);
     while (s->gap_count && s->gaps[s->gap_count - 1].from >= seq) s->gap_count--;
+    assert(s->gap_count < s->gap_capacity); /* sdb__writes_spill has reserved one */
     if (s->gap_count && s->gaps[s->gap_count - 1].to >= seq)
         s->gaps[s->gap_count - 1].to = s->next_seq;
     else
         s->gaps[s->gap_count++] = (struct spill_gap){seq, s->next_seq};
     while (s->run_count && s->runs[s->run_count - 1].first_seq >= seq)
         sdb__spill_run_done(s, &s->runs[--s->run_count]);
-    if (s->run_count && is_mostly_behind(&s->runs[s->run_count - 1], seq) &&
-        sdb__spill_shrink(s) != SDB_OK)
-        return SDB_OK; /* it takes its space until the transaction ends */
-    return SDB_OK;
+    /* If this fails, the run takes its space until the transaction ends. */
+    if (s->run_count && is_mostly_behind(&s->runs[s->run_count - 1], seq))
+        ASIDE(sdb__spill_shrink(s));
 }
 
 bool sdb__spill_counts(const struct spill *s, const struct spill_entry *entry)

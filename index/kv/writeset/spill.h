@@ -137,11 +137,8 @@ void sdb__spill_free(struct spill *s);
 SDB_MUST_USE sdb_status sdb__spill_add_range(struct spill *s, uint64_t seq, const struct kv_op *op);
 /* Forgets the ranges but the first `count`: there is memory for what they come to. */
 void sdb__spill_ranges_cut(struct spill *s, size_t count);
-/*
- * Forgets all from number `seq` on; gives back what holds nothing else, or little. SDB_NOMEM: it
- * has forgotten nothing.
- */
-SDB_MUST_USE sdb_status sdb__spill_forget(struct spill *s, uint64_t seq);
+/* Forgets all from number `seq` on; gives back what holds nothing else, or little. */
+void sdb__spill_forget(struct spill *s, uint64_t seq);
 /* The newest deleted range that covers a key, or NULL; its bounds may be narrower than it was. */
 const struct spill_range *sdb__spill_covering(const struct spill *s, uint32_t keyspace,
                                               struct bytes key);

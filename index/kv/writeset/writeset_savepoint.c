@@ -106,7 +106,7 @@ sdb_status sdb__writes_rollback(struct write_set *w, uint64_t serial)
         return FAIL(SDB_NOTFOUND, "there is no savepoint %llu in this transaction",
                     (unsigned long long)serial);
     mark = w->marks[at - 1];
-    if (mark.seq) TRY(sdb__spill_forget(w->spill, mark.seq));
+    if (mark.seq) sdb__spill_forget(w->spill, mark.seq);
     if (w->gaps && !MUTANT(rollback_leaves_gaps)) restore_gaps(w, &mark);
     w->epoch++;
     w->mark_count = at;

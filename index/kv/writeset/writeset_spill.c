@@ -156,6 +156,9 @@ sdb_status sdb__writes_spill(struct write_set *w)
 
     if (!w->spill) TRY(sdb__spill_new(w->allocator, w->pager, w->spilled_bytes, &w->spill));
     s = w->spill;
+    /* A rollback must not fail. All of them before the next spill add at most one gap. */
+    TRY(sdb__mem_reserve(s->allocator, &s->gaps, &s->gap_capacity, s->gap_count + 1,
+                         sizeof *s->gaps));
     ranges = s->range_count;
     runs = s->run_count;
     status = sdb__writes_revive(w, &revived);

@@ -438,6 +438,40 @@ START_TEST(any_allocation_may_fail)
 }
 END_TEST
 
+/* Its callers undo a failed statement with it, and could do nothing about a failure. */
+START_TEST(a_rollback_of_spilled_changes_needs_no_memory)
+{
+    static const uint8_t value[100];
+    struct kv_ledger scarce = {.left = -1};
+    const sdb_allocator refusing = kv_ledger_allocator(&scarce);
+    sdb_options small = kv_options(4096);
+    struct io *disk = kv_disk(1);
+    uint64_t savepoint;
+    sdb_slice found;
+
+    small.allocator = &refusing;
+    small.txn_memory_bytes = UINT64_C(8) * KIB;
+    sdb_db *spilling = kv_open(disk, &small);
+    sdb_keyspace *space = kv_keyspace(spilling, "a");
+    sdb_txn *txn = kv_begin(spilling, SDB_TXN_WRITE);
+
+    for (uint32_t key = 0; key < 20 * 300; key++) {
+        const sdb_slice slice = {&key, sizeof key};
+
+        MUST(sdb_put(txn, space, slice, (sdb_slice){value, sizeof value}));
+        if (key % 300 == 0) OK(sdb_savepoint_set(txn, &savepoint));
+        if (key % 300 != 299) continue;
+        atomic_store(&scarce.left, 0);
+        OK(sdb_savepoint_rollback(txn, savepoint));
+        atomic_store(&scarce.left, -1);
+        IS(sdb_get(txn, space, slice, &found), SDB_NOTFOUND);
+    }
+    OK(sdb_txn_commit(txn));
+    OK(sdb_close(spilling));
+    sdb__io_free(disk);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("kv_alloc");
@@ -445,6 +479,7 @@ int main(void)
 
     tcase_set_timeout(cases, 120);
     tcase_add_test(cases, a_range_deletion_that_lacks_memory_leaves_the_handle_usable);
+    tcase_add_test(cases, a_rollback_of_spilled_changes_needs_no_memory);
     tcase_add_loop_test(cases, any_allocation_may_fail, 0, 12);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
