@@ -8,9 +8,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "engine/pager/pool.h"
-#include "index/kv/core/database.h"
 #include "tests/engine/sim/workload/activities.h"
+#include "tests/engine/sim/workload/storage/eviction.h"
 
 enum { KEYS = 40, VALUE_MAX = 20000, RETRY_MS = 500 };
 
@@ -134,19 +133,12 @@ static void change_values(struct client *client, sdb_keyspace *keyspace)
         (void)succeeds(client, "sdb_vacuum", status);
 }
 
-static void empty_cache(struct pager *pager)
-{
-    (void)pthread_mutex_lock(&pager->pool_lock);
-    sdb__pool_vacate_locked(pager, 0);
-    (void)pthread_mutex_unlock(&pager->pool_lock);
-}
-
 static void use_values(struct worker *worker)
 {
     struct client *client = worker->client;
     sdb_keyspace *keyspace = find_keyspace(client, "borrowed");
 
-    if (keyspace && sim_one_in(2)) empty_cache(client->db->pager);
+    if (keyspace && sim_one_in(2)) evict_all_pages(client->db);
     if (keyspace && sim_one_in(3) && !client->is_readonly && !client->reading_ns)
         change_values(client, keyspace);
     else if (keyspace)
