@@ -81,12 +81,14 @@ fills_change_buffer()
 {
     "$simulator" --count 2 blind_overwrites=1 pairs_is_lsm=0 cluster=0 replicated=0 no_threads=0 \
         large_cache=0 cache_kib=1024 page_size=2 checkpoint_kib=4096 group_ms=2 readers=0 \
-        streams=0 sql=0 steps=40
+        streams=0 sql=0 steps=40 "$@"
 }
 
 run_fixed_seeds()
 {
-    check 'puts survive a full change buffer' fills_change_buffer
+    check 'puts survive a full change buffer' fills_change_buffer mapped_reads=0
+    check 'mapped reads see buffered puts' fills_change_buffer mapped_reads=1 partly_mapped=0 \
+        encryption=0 direct_io=0
     simulate_in_parallel 1 --count $((${SEEDS:-800} / jobs))
 }
 

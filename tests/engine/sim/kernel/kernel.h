@@ -135,6 +135,9 @@ void *map_fixed(uintptr_t address, size_t size);
 void heap_create(struct sim_process *process);
 void heap_destroy(struct sim_process *process);
 void mappings_remove_all(struct sim_process *process);
+struct open_file;
+/* Fails the run if a read-only mapping of this open file reaches beyond its new size. */
+void mappings_check_truncation(const struct open_file *file, uint64_t size);
 /* The same key for all addresses at which one byte of a file is mapped. */
 const void *mapping_key(const void *address);
 

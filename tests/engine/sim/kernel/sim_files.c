@@ -258,6 +258,7 @@ int sys_ftruncate(int fd, off_t size)
     SWITCH_POINT();
     inode = inode_to_change(fd);
     if (!inode) return -1;
+    mappings_check_truncation(descriptor_get(fd), (uint64_t)size);
     sim_trace("resize inode %lu to %ld", (unsigned long)inode->number, (long)size);
     inode_resize(inode, (uint64_t)size);
     return 0;

@@ -19,6 +19,7 @@ struct mapping {
     struct open_file *file; /* or NULL; the mapping keeps it open, with its locks */
     uint64_t offset;
     bool is_writable;
+    char *file_start, *file_end; /* of the part that replace_part has made the file's */
 };
 
 static size_t whole_pages(size_t size)
@@ -81,9 +82,18 @@ static void *replace_part(struct mapping *whole, void *address, size_t size, int
         sim_fail("the real system has refused a mapping of %zu bytes", size);
     if (file && !whole->file) {
         whole->file = file;
+        whole->file_start = (char *)address - offset;
         file->references++;
     }
+    if (whole->file) whole->file_end = (char *)address + (file ? size : 0);
     return address;
+}
+
+void mappings_check_truncation(const struct open_file *file, uint64_t size)
+{
+    for (const struct mapping *m = current->process->mappings; m; m = m->next)
+        if (m->file == file && (size_t)(m->file_end - m->file_start) > whole_pages(size))
+            sim_fail("a file is truncated under its mapping, whose readers could get SIGBUS");
 }
 
 void *sys_mmap(void *address, size_t size, int protection, int flags, int fd, off_t offset)
@@ -115,8 +125,8 @@ void *sys_mmap(void *address, size_t size, int protection, int flags, int fd, of
         mmap(address, size, protection, (flags & ~MAP_FIXED) | MAP_FIXED_NOREPLACE,
              file ? file->inode->memory : -1, offset) != address)
         sim_fail("the real system has refused a mapping of %zu bytes", size);
-    *mapping =
-        (struct mapping){process->mappings, address, size, file, (uint64_t)offset, is_writable};
+    *mapping = (struct mapping){process->mappings, address, size, file, (uint64_t)offset,
+                                .is_writable = is_writable};
     process->mappings = mapping;
     if (file) file->references++;
     if (file && is_writable) inode_count_mapping(file->inode, mapping->offset, size, 1);

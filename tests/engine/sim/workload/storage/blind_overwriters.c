@@ -33,13 +33,36 @@ static sdb_status put_pair(sdb_db *db, sdb_keyspace *keyspace, uint32_t pair)
     return status;
 }
 
+/* A leaf that was just read through the mapping must not hide the put that is then buffered. */
+static bool replace_pair(struct client *client, sdb_keyspace *keyspace, uint32_t pair)
+{
+    const uint32_t number = htobe32(pair);
+    const sdb_slice key = slice_of(&number, sizeof number);
+    uint8_t before[VALUE_BYTES], after[VALUE_BYTES];
+    size_t size;
+
+    if (!SUCCEEDS(client, sdb_get_copy(keyspace, key, before, sizeof before, &size)) ||
+        !SUCCEEDS(client, put_pair(client->db, keyspace, pair)) ||
+        !SUCCEEDS(client, sdb_get_copy(keyspace, key, after, sizeof after, &size)))
+        return false;
+    if (memcmp(before, after, sizeof after) == 0)
+        sim_fail("%s: pair %u has its old stamp after a commit", client->name, pair);
+    return true;
+}
+
 static void overwrite_pairs(struct worker *worker)
 {
     struct client *client = worker->client;
     sdb_keyspace *keyspace = find_keyspace(client, "pairs");
+    const bool reads = maps_file() && world->topology == TOPOLOGY_ONE_FILE;
 
-    for (uint64_t left = 1 + sim_below(COMMITS_MAX); keyspace && left; left--)
-        if (!SUCCEEDS(client, put_pair(client->db, keyspace, (uint32_t)sim_below(PAIRS)))) return;
+    for (uint64_t left = 1 + sim_below(COMMITS_MAX); keyspace && left; left--) {
+        const uint32_t pair = (uint32_t)sim_below(PAIRS);
+
+        if (reads && sim_one_in(4) ? !replace_pair(client, keyspace, pair)
+                                   : !SUCCEEDS(client, put_pair(client->db, keyspace, pair)))
+            return;
+    }
 }
 
 /* The stamp is 0 if the key has no value. Returns false after an error. */
