@@ -22,6 +22,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/cache_size.h"
 #include "index/kv/core/handle_state.h"
+#include "index/kv/core/no_log.h"
 #include "index/kv/core/turns.h"
 #include "index/kv/db/remove_unused.h"
 #include "sql-lite-frontend/api/attach_key.h"
@@ -377,6 +378,10 @@ sdb_status sdb__detach(struct sdb_sql *sql, const char *name)
         sdb__methods_have_written(sql, place))
         return FAIL(SDB_BUSY, "database %s is locked; finish the statements that read it and the "
                     "transaction that changed it", name);
+    const struct database *d = &sql->databases[place];
+
+    /* The program's `detach` cannot report that the commits of a handle without a log were lost. */
+    if (db_skips_log(d->db) && !d->is_readonly && d->db->dead == SDB_OK) TRY(sdb_sync(d->db));
     sdb__secure_delete_before_close(sql, place);
     return leave(sql, place);
 }

@@ -31,10 +31,13 @@ bool bridge_is_inherited(sqlite3 *db);
 int bridge_check_unlocked(sqlite3 *db);
 
 /*
- * Makes the commits durable of each database without a log that the connection may write. A failure
- * is returned once, so that the caller can leave the connection open, and a second close ends it.
+ * Makes the commits durable of each database without a log that the connection may write. After a
+ * failure the caller leaves the connection open. One that has lost the commits is returned only
+ * once, so that a second close ends the connection.
  */
 int bridge_sync_before_close(sqlite3 *db);
+/* What a package prints if it has to close the connection anyway, with sqlite3_errmsg. */
+#define BRIDGE_UNSAVED_COMMITS "sdb: a connection without a log ends with unsaved commits: %s\n"
 
 /* For settings, functions and modules. Reading and writing data needs bridge_call. */
 sdb_sql *bridge_sql(const sqlite3 *db);

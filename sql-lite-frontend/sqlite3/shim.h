@@ -160,7 +160,7 @@ struct sqlite3 {
     struct client_data *client_data; /* ext/shim_client_data.c */
     uint64_t spilled_at_reset; /* for SQLITE_DBSTATUS_TEMPBUF_SPILL */
     void *wal_context;
-    bool has_failed_sync;  /* of bridge_sync_before_close */
+    bool has_failed_sync;  /* bridge_sync_before_close has reported a loss */
     bool closing;          /* it goes with its last statement, blob or backup */
     unsigned blobs, writing_blobs; /* that are open; while one may write, it stays the writer */
     bool may_have_committed; /* meanwhile */

@@ -238,7 +238,7 @@ int bridge_sync_before_close(sqlite3 *db)
             status = sdb_sync(hold->database->db);
     const int code = status == SDB_OK ? SQLITE_OK : shim_note(db, status);
 
-    db->has_failed_sync = code != SQLITE_OK;
+    db->has_failed_sync = code != SQLITE_OK && status != SDB_FULL && status != SDB_NOMEM;
     shim_unlock(db);
     return code;
 }

@@ -43,7 +43,7 @@ like "$out" '*"fillrandom"*"checksum":"-"*"compact"*"checksum":"[0-9a-f]*' \
 
 bench --benchmarks=fillseq --open_files=-1 --num_levels=8 --block_size=8192 --num_levels=9
 is "$status:$err" \
-    "0:note: 3 flags have no counterpart and no effect: --open_files --num_levels --block_size" \
+    "0:note: 3 flags are not supported and have no effect: --open_files --num_levels --block_size" \
     "one note names all flags that are ignored"
 
 bench --engine=sdb,sdb-lsm --benchmarks=fillseq,overwrite,stats --disable_wal

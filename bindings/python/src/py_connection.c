@@ -3,6 +3,7 @@
 #include "bindings/python/src/binding.h"
 
 #include <sdb/connection.h>
+#include <stdio.h>
 #include <unistd.h>
 
 int as_connection(PyObject *object, void *out_connection)
@@ -31,6 +32,14 @@ static PyObject *connection_new(PyTypeObject *type, PyObject *Py_UNUSED(args),
     return (PyObject *)self;
 }
 
+/* A finalizer cannot raise, and at the exit sys.stderr may be gone. */
+static void close_or_warn(sqlite3 *db)
+{
+    if (bridge_sync_before_close(db) != SQLITE_OK)
+        (void)fprintf(stderr, BRIDGE_UNSAVED_COMMITS, sqlite3_errmsg(db));
+    (void)sqlite3_close_v2(db);
+}
+
 void connection_close_database(Connection *self)
 {
     sqlite3 *db = self->db;
@@ -41,7 +50,7 @@ void connection_close_database(Connection *self)
     while (self->opening_readers) WITHOUT_GIL((void)usleep(1000));
     while (self->resources) resource_release(self->resources);
     PyDict_Clear(self->statements);
-    WITHOUT_GIL((void)sqlite3_close_v2(db));
+    WITHOUT_GIL(close_or_warn(db));
 }
 
 static void note_rollback(void *connection)

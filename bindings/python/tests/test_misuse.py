@@ -66,12 +66,16 @@ class MisuseTest(DatabaseTest):
         db = sdb.connect(path, no_log=True)
         db.executescript("CREATE TABLE t(a); "
                          "INSERT INTO t SELECT randomblob(500) FROM generate_series(1, 4000)")
+        other = sdb.connect(":memory:", uri=True)
+        other.execute("ATTACH ? AS b", (f"file:{path}?sdb_no_log=1",))
         limits = resource.getrlimit(resource.RLIMIT_FSIZE)
         resource.setrlimit(resource.RLIMIT_FSIZE, (os.path.getsize(path), limits[1]))
         try:
-            self.assertRaisesRegex(sdb.OperationalError, "full|large", db.close)
+            for fails in db.close, db.close, lambda: other.execute("DETACH b"):
+                self.assertRaisesRegex(sdb.OperationalError, "full|large", fails)
         finally:
             resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+        other.close()
         db.close()
         db = sdb.connect(path)
         self.assertEqual(db.execute("SELECT count(*) FROM t").fetchall(), [(4000,)])
