@@ -317,8 +317,12 @@ class Connection extends Session {
     for (const clone of this.#closingClones) clone.close();
   }
 
-  /** Jobs are rejected with `reason`. @param {unknown} [reason] */
-  close(reason) {
+  /**
+   * Jobs are rejected with `reason`. With `mustSync`, it throws and stays open if commits that have
+   * no log cannot be saved.
+   * @param {unknown} [reason]
+   */
+  close(reason, mustSync = false) {
     if (!this.isOpen) return;
     reason ??= new TypeError(CLOSED);
     this.scheduler.cancelWaiting(reason);
@@ -332,6 +336,8 @@ class Connection extends Session {
       this.#original.#closingClones.delete(this);
     } else {
       this.scheduler.drain();
+    }
+    if (mustSync) {
       this.request(Op.syncBeforeClose);
       this.send();
     }

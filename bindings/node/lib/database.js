@@ -142,7 +142,7 @@ class Database {
 
   close() {
     this[CONNECTION].checkMayClose();
-    this[CONNECTION].close();
+    this[CONNECTION].close(undefined, true);
     return this;
   }
 
