@@ -111,7 +111,7 @@ static void note_ignored(FILE *notes, const bench_flags *flags)
         size += (size_t)snprintf(names + size, sizeof names - size, " --%s", flags->given[i].name);
         count++;
     }
-    if (count == 1) bench_note(notes, "%s is not supported and has no effect", names + 1);
+    if (count == 1) bench_note(notes, "%s has no effect: it is not supported", names + 1);
     if (count > 1)
         bench_note(notes, "%zu flags are not supported and have no effect:%s", count, names);
 }

@@ -446,7 +446,7 @@ START_TEST(a_rollback_of_spilled_changes_needs_no_memory)
     const sdb_allocator refusing = kv_ledger_allocator(&scarce);
     sdb_options small = kv_options(4096);
     struct io *disk = kv_disk(1);
-    uint64_t savepoint;
+    uint64_t savepoint = 0;
     sdb_slice found;
 
     small.allocator = &refusing;
