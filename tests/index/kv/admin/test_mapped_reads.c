@@ -492,7 +492,8 @@ END_TEST
 
 static bool can_map(void)
 {
-    const int fd = open(getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp", O_RDONLY | O_CLOEXEC);
+    const char *temporary = getenv("TMPDIR");
+    const int fd = open(temporary ? temporary : "/tmp", O_RDONLY | O_CLOEXEC);
     const bool is_local = sdb__os_is_local_file(fd);
 
     (void)close(fd);
