@@ -7,6 +7,7 @@
  */
 #include "index/kv/replication/replication_state.h"
 
+#include <assert.h>
 #include <inttypes.h>
 
 #include "engine/base/clock.h"
@@ -383,7 +384,8 @@ static sdb_status validate_and_encode(struct commit *commit)
     TRY(validate(p));
     TRY(sdb__commit_check_versions(r->db, p->writes));
     c->first = writer_after(r, r->record.sequence, r->record.checksum);
-    c->again = writer_after(r, r->record.sequence, r->record.checksum);
+    c->again = c->first; /* with the same head: another thread may add a feature at any time */
+    c->again.encoding = ++r->encodings;
     TRY(sdb__entries_write(&c->first, p->writes, merged_of(p)));
     TRY(add_tag(p, c->first.head.checksum, commit->tags));
     *record = r->record;
@@ -401,10 +403,15 @@ static void announce(struct commit *commit)
 
     sdb__replicated_adopt_record(commit);
     c->again.emit = emit_to_observers;
-    if (c->first.head.flags & ENTRY_FIRST)
+    if (c->first.head.flags & ENTRY_FIRST) {
         (void)emit_to_observers(r, &c->first.head, (sdb_slice){r->entry.data, r->entry.size});
-    else if (r->observer_count) /* if this fails, they find a gap before the next commit */
-        ASIDE(sdb__entries_write(&c->again, c->p->writes, merged_of(c->p)));
+    } else if (r->observer_count) { /* if this fails, they find a gap before the next commit */
+        sdb_status status;
+
+        ASIDE(status = sdb__entries_write(&c->again, c->p->writes, merged_of(c->p)));
+        assert(status != SDB_OK || c->again.head.checksum == c->first.head.checksum);
+        (void)status;
+    }
 }
 
 static sdb_status commit_as_primary(struct proposal *p)
