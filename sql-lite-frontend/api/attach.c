@@ -379,11 +379,15 @@ sdb_status sdb__detach(struct sdb_sql *sql, const char *name)
         return FAIL(SDB_BUSY, "database %s is locked; finish the statements that read it and the "
                     "transaction that changed it", name);
     const struct database *d = &sql->databases[place];
+    /* The program's `detach` cannot report that the commits of a handle without a log are lost. */
+    const sdb_status synced = db_skips_log(d->db) && !d->is_readonly ? sdb_sync(d->db) : SDB_OK;
 
-    /* The program's `detach` cannot report that the commits of a handle without a log were lost. */
-    if (db_skips_log(d->db) && !d->is_readonly && d->db->dead == SDB_OK) TRY(sdb_sync(d->db));
+    if (synced == SDB_FULL || synced == SDB_NOMEM) return synced;
     sdb__secure_delete_before_close(sql, place);
-    return leave(sql, place);
+    TRY(leave(sql, place));
+    return synced == SDB_OK ? SDB_OK
+                            : FAIL(synced, "the database was detached, but it had failed, and its "
+                                           "commits since the last checkpoint are lost");
 }
 
 sdb_status sdb_sql_replace(sdb_sql *sql, const char *database, sdb_db *db)

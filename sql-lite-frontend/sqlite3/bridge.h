@@ -33,7 +33,7 @@ int bridge_check_unlocked(sqlite3 *db);
 /*
  * Makes the commits durable of each database without a log that the connection may write. After a
  * failure the caller leaves the connection open. One that has lost the commits is returned only
- * once, so that a second close ends the connection.
+ * once for each database, so that a later close ends the connection.
  */
 int bridge_sync_before_close(sqlite3 *db);
 /* What a package prints if it has to close the connection anyway, with sqlite3_errmsg. */

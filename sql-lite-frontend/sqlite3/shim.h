@@ -71,6 +71,7 @@ struct hold {
     bool took;            /* the statement that runs has made it that */
     bool has_changes;     /* a concurrent transaction has written to it */
     bool is_committing;   /* it is one of database->committers */
+    bool has_lost_commits; /* and bridge_sync_before_close has said so */
 };
 
 /* A copy of a text, with its NUL. */
@@ -160,7 +161,7 @@ struct sqlite3 {
     struct client_data *client_data; /* ext/shim_client_data.c */
     uint64_t spilled_at_reset; /* for SQLITE_DBSTATUS_TEMPBUF_SPILL */
     void *wal_context;
-    bool has_failed_sync;  /* bridge_sync_before_close has reported a loss */
+    bool is_private;       /* shim_open_private has opened it */
     bool closing;          /* it goes with its last statement, blob or backup */
     unsigned blobs, writing_blobs; /* that are open; while one may write, it stays the writer */
     bool may_have_committed; /* meanwhile */

@@ -21,6 +21,7 @@
 #include <sdb/hook.h>
 #include <sdb/kinds.h>
 
+#include "engine/pager/mapped_read.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
@@ -461,6 +462,7 @@ static int copy_snapshot(sqlite3_backup *b)
     const bool begins = sqlite3_get_autocommit(b->from);
     int code = borrow_functions(b);
 
+    sdb__mapped_reads_suspend();
     b->commits = source_commits(b);
     if (code == SQLITE_OK && begins)
         code = report(b, b->from, shim_run_internal(b->from, NULL, "BEGIN"));
@@ -473,6 +475,7 @@ static int copy_snapshot(sqlite3_backup *b)
     if (code == SQLITE_OK && !b->is_export)
         code = copy_pragma(b, b->from, b->schema, "application_id");
     if (code == SQLITE_OK) code = copy_dialect(b);
+    sdb__mapped_reads_resume();
     if (begins && !sqlite3_get_autocommit(b->from)) {
         const int ended = shim_run_internal(b->from, NULL, "COMMIT");
 

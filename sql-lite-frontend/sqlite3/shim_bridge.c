@@ -227,18 +227,25 @@ int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
     return code;
 }
 
+static bool must_sync(const sqlite3 *db, const struct hold *hold)
+{
+    return !hold->has_lost_commits && !(hold == &db->own && db->readonly) &&
+           sdb__db_options(hold->database->db)->flags & SDB_OPEN_NO_LOG;
+}
+
 int bridge_sync_before_close(sqlite3 *db)
 {
-    sdb_status status = SDB_OK;
+    int code = SQLITE_OK;
 
-    if (!db || !db->database || db->has_failed_sync || shim_is_inherited(db)) return SQLITE_OK;
+    if (!db || db->is_private || shim_is_inherited(db)) return SQLITE_OK;
     shim_lock(db);
-    for (const struct hold *hold = db->holds; hold && status == SDB_OK; hold = hold->next)
-        if (!db->readonly && sdb__db_options(hold->database->db)->flags & SDB_OPEN_NO_LOG)
-            status = sdb_sync(hold->database->db);
-    const int code = status == SDB_OK ? SQLITE_OK : shim_note(db, status);
+    for (struct hold *hold = db->holds; hold && code == SQLITE_OK; hold = hold->next) {
+        const sdb_status status = must_sync(db, hold) ? sdb_sync(hold->database->db) : SDB_OK;
 
-    db->has_failed_sync = code != SQLITE_OK && status != SDB_FULL && status != SDB_NOMEM;
+        if (status == SDB_OK) continue;
+        hold->has_lost_commits = status != SDB_FULL && status != SDB_NOMEM;
+        code = shim_note(db, status);
+    }
     shim_unlock(db);
     return code;
 }

@@ -497,6 +497,7 @@ int shim_open_private(sqlite3 *db, const char *schema, sqlite3 **out)
     if (!database) return shim_failf(db, SQLITE_ERROR, "unknown database %s", schema);
     if (!own) return shim_note(db, SDB_NOMEM);
     own->principal = db;
+    own->is_private = true;
     own->readonly = db->readonly;
     own->backend = db->backend;
     own->extended = db->extended;

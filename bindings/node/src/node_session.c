@@ -206,7 +206,7 @@ void session_close(struct session *s)
     free(s->slots);
     sdb__queue_watch_close(s->watch);
     if (s->snapshot) (void)!sdb_close(s->snapshot);
-    if (!s->is_reader && bridge_sync_before_close(s->db) != SQLITE_OK)
+    if (bridge_sync_before_close(s->db) != SQLITE_OK)
         (void)fprintf(stderr, BRIDGE_UNSAVED_COMMITS, sqlite3_errmsg(s->db));
     (void)sqlite3_close_v2(s->db);
     s->db = NULL;

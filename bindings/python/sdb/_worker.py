@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 from . import _warnings
 from ._connection import Connection
-from ._errors import ProgrammingError
+from ._errors import OperationalError, ProgrammingError
 from ._jobs import Job, Outbox, outbox_of
 from ._receivers import Receivers
 from ._scheduler import Scheduler
@@ -22,6 +22,14 @@ T = TypeVar("T")
 _CHECK_INTERVAL_MIN = 0.01  # seconds between checks for calls that have waited too long
 _ABANDONED = ("a generator was closed within transaction(). That rolls back its writes, and also "
               "those that its caller made while it was suspended")
+
+
+def _close_or_stay_open(job: Job) -> None:
+    try:
+        job.connection.close()
+    except (OperationalError, MemoryError):  # commits without a log could not be saved
+        job.is_last = False
+        raise
 
 
 class Worker:
@@ -50,21 +58,21 @@ class Worker:
             raise
         self.connection = self._scheduler.main
 
-    def _closing(self) -> Job:
-        job = self.job(lambda job: job.connection.close())
+    def _closing(self, function: Callable[[Job], None]) -> Job:
+        job = self.job(function)
         job.is_last = True
         return job
 
     def terminate(self) -> None:
         """Close the connection after its pending calls, without waiting for that."""
         if self._process == os.getpid():
-            self._scheduler.submit(self._closing())
+            self._scheduler.submit(self._closing(lambda job: job.connection.close()))
 
     async def close(self) -> None:
         if self._process != os.getpid():
             return
         try:
-            await self.run(self._closing())
+            await self.run(self._closing(_close_or_stay_open))
         except ProgrammingError:
             if not self._scheduler.is_closed:
                 raise

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+import asyncio
 import contextlib
 import gc
 import itertools
@@ -10,6 +11,7 @@ import weakref
 from unittest import mock
 
 import sdb
+import sdb.asyncio
 from support import IS_FULL, DatabaseTest, in_threads
 
 
@@ -80,6 +82,27 @@ class MisuseTest(DatabaseTest):
         db = sdb.connect(path)
         self.assertEqual(db.execute("SELECT count(*) FROM t").fetchall(), [(4000,)])
         db.close()
+
+    def test_an_asynchronous_close_can_be_repeated(self) -> None:
+        path = self.path + ".other"
+        limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+
+        async def load() -> None:
+            db = await sdb.asyncio.connect(path, no_log=True)
+            await db.execute("CREATE TABLE t AS "
+                             "SELECT randomblob(500) FROM generate_series(1, 999)")
+            resource.setrlimit(resource.RLIMIT_FSIZE, (os.path.getsize(path), limits[1]))
+            try:
+                for _ in range(2):
+                    with self.assertRaisesRegex(sdb.OperationalError, "full|large"):
+                        await db.close()
+            finally:
+                resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+            await db.close()
+
+        asyncio.run(load())
+        with contextlib.closing(sdb.connect(path)) as db:
+            self.assertEqual(db.execute("SELECT count(*) FROM t").fetchall(), [(999,)])
 
     def test_a_reader_ignores_no_log(self) -> None:
         path = self.path + ".other"
