@@ -98,7 +98,8 @@ def load(options: argparse.Namespace, size: str, job: Job, who: Contender, folde
 
 def run_once(options: argparse.Namespace, size: str, job: Job, who: Contender,
              flags: list[str]) -> Run:
-    folder = options.data / size / f"{who.name}-{job.value_size if job.needs_data else 'new'}"
+    contents = job.value_size if job.needs_data else "new"
+    folder = options.data / size / f"{who.name}{who.option}-{contents}"
     if job.needs_data and not folder.exists():
         loaded = load(options, size, job, who, folder)
         if loaded.failed:
