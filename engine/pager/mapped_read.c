@@ -19,6 +19,7 @@ static_assert((int)FIRST_SLOTS == (int)FIRST_WORDS, "each id with a slot has a s
 
 void sdb__pager_set_mmap_limit(struct pager *p, uint64_t bytes)
 {
+    if (p->parent) return; /* the parent could truncate the file under a second mapping */
     if (bytes == pager_mmap_limit(p) || (bytes && !sdb__file_view_is_possible(p->options.file)))
         return;
     (void)pthread_mutex_lock(&p->map_lock);

@@ -163,7 +163,6 @@ sdb_status sdb__pager_open_kept(struct pager *parent, const char *name, uint64_t
         return status;
     }
     borrow(p, atomic_load(&p->other_bytes) + POOL_FRAMES_LEAST * frame_cost(p));
-    sdb__pager_set_mmap_limit(p, pager_mmap_limit(parent));
     *out_pager = p;
     return SDB_OK;
 }
