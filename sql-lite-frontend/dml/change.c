@@ -535,7 +535,7 @@ static APART sdb_status delete_all(struct changer *c)
     sdb__blobs_expire(run->sql, table, NULL);
     c->writer->table->knows_last = false;
     TRY(sdb_del_range(txn, table->keyspace, NULL));
-    if (sdb__writer_chunks(c->writer)) TRY(sdb_del_range(txn, c->writer->chunks, NULL));
+    TRY(sdb__writer_delete_all_chunks(c->writer));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(i->spec ? sdb__method_clear(run->sql, i) : sdb_del_range(txn, i->keyspace, NULL));
     run->changes = (int64_t)count;

@@ -120,3 +120,14 @@ sdb_status sdb__writer_delete_chunks(struct writer *w, sdb_slice key)
 
     return row.chunks ? sdb__row_delete_chunks(&row, &w->eval.texts) : SDB_OK;
 }
+
+/* An empty chunk keyspace is left alone: it can be dropped under a writer (early_chunks.h). */
+sdb_status sdb__writer_delete_all_chunks(struct writer *w)
+{
+    sdb_keyspace *chunks = sdb__writer_chunks(w);
+    uint64_t count = 0;
+    const sdb_status status = chunks ? sdb_count(writer_txn(w), chunks, NULL, &count) : SDB_OK;
+
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    return count ? sdb_del_range(writer_txn(w), chunks, NULL) : SDB_OK;
+}

@@ -184,6 +184,7 @@ SDB_MUST_USE sdb_status sdb__writer_put_record(struct writer *w, unsigned count,
 /* Replaces the stand-ins in w->row with the values of the stored row `key`. */
 SDB_MUST_USE sdb_status sdb__writer_load_carried(struct writer *w, sdb_slice key);
 SDB_MUST_USE sdb_status sdb__writer_delete_chunks(struct writer *w, sdb_slice key);
+SDB_MUST_USE sdb_status sdb__writer_delete_all_chunks(struct writer *w);
 
 static inline bool writer_may_hold_stand_in(const struct writer *w, unsigned column)
 {

@@ -196,6 +196,27 @@ START_TEST(a_statement_does_not_keep_a_chunk_keyspace_that_only_its_snapshot_saw
 }
 END_TEST
 
+/* The chunk keyspace is dropped before the DELETE, or between it and its commit. */
+START_TEST(a_delete_of_all_rows_survives_the_drop_of_an_empty_chunk_keyspace)
+{
+    sdb_sql *other;
+
+    open_file(false);
+    sdb_sql *sql = writer;
+
+    OK(sdb_sql_open(owner, NULL, &other));
+    DO("BEGIN; INSERT INTO t VALUES (2, zeroblob(5000))");
+    ck_assert_str_eq(sql_rows(other, "BEGIN; INSERT INTO t VALUES (3, 3)"), "");
+    if (_i == 0) DO("ROLLBACK");
+    ck_assert_str_eq(sql_rows(other, "DELETE FROM t"), "");
+    if (_i == 1) DO("ROLLBACK");
+    ck_assert_str_eq(sql_rows(other, "COMMIT"), "");
+    GIVES("SELECT count(*) FROM t; PRAGMA integrity_check", "0;ok");
+    sdb_sql_close(other);
+    close_file();
+}
+END_TEST
+
 /* A crash leaves it empty. Release 0.5.0 then fills it without setting the bit. */
 START_TEST(a_chunk_keyspace_without_the_bit_is_dropped_only_if_empty)
 {
@@ -235,6 +256,8 @@ int main(void)
     tcase_add_loop_test(cases, a_rollback_beside_another_transaction_leaves_no_chunk_keyspace, 0,
                         2);
     tcase_add_test(cases, a_statement_does_not_keep_a_chunk_keyspace_that_only_its_snapshot_saw);
+    tcase_add_loop_test(cases, a_delete_of_all_rows_survives_the_drop_of_an_empty_chunk_keyspace, 0,
+                        2);
     tcase_add_loop_test(cases, a_chunk_keyspace_without_the_bit_is_dropped_only_if_empty, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
