@@ -240,7 +240,7 @@ static void undo_enter(struct sdb_sql *sql, const struct database *d)
         sdb__keyspace_holds_end(&s->keyspaces, d->db, false);
     if (d->is_counted) atomic_fetch_sub(&d->counters->writers, 1);
     if (d->has_cache_request) sdb__cache_withdraw(d->db, d->cache_bytes);
-    ASIDE(sdb__mmap_request(d->db, d->mmap_bytes, 0));
+    if (d->mmap_bytes) ASIDE(sdb__mmap_request(d->db, d->mmap_bytes, 0));
 }
 
 /* Closes a database, and frees its place. */
