@@ -247,7 +247,7 @@ bool sdb__btree_leaf_after(const struct btree_leaf *leaf, uint8_t *to,
 /* Where the previous leaf ends, for reading with `before`. False: there is none. */
 bool sdb__btree_leaf_before(const struct btree_leaf *leaf, uint8_t *to,
                             struct btree_place *out_place);
-/* Releases its pin, if it has one. It must be read anew then. */
+/* Releases the pin of a mapped leaf. Call sdb__btree_leaf_read before using that leaf again. */
 void sdb__btree_leaf_unpin(struct btree_leaf *leaf);
 void sdb__btree_leaf_done(struct btree_leaf *leaf);
 
