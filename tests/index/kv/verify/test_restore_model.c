@@ -22,7 +22,8 @@ struct commit {
     uint64_t number, log_id;
     uint64_t after_ms; /* a time between its session and the next */
     bool is_archived;
-    bool has_trace; /* the archive shows that it, or a commit after it, was made */
+    bool has_trace;          /* the archive shows that it, or a commit after it, was made */
+    bool has_unknown_writer; /* it is the first after a restore, and its writer did not archive */
 };
 
 static struct {
@@ -64,6 +65,13 @@ static bool is_reachable(int commit, int ancestor)
     for (; commit > ancestor; commit = model.commits[commit].parent)
         if (!model.commits[commit].is_archived) return false;
     return commit == ancestor;
+}
+
+static bool follows_unknown_writer(int commit, int ancestor)
+{
+    for (; commit > ancestor; commit = model.commits[commit].parent)
+        if (model.commits[commit].has_unknown_writer) return true;
+    return false;
 }
 
 static void note_log(uint64_t log_id, bool is_archived)
@@ -119,6 +127,8 @@ static void run_session(enum writer writer)
     }
     const uint64_t log_id = commits ? db->log_id : 0;
 
+    if (commits && !archives && first == model.first_of_file)
+        model.commits[first].has_unknown_writer = true;
     model.crashed_log = crashes ? log_id : 0;
     if (archives && log_id) note_log(log_id, !crashes);
     if (crashes) (void)sdb__db_kill(db, SDB_IO);
@@ -257,10 +267,18 @@ static void run_restore(void)
     const unsigned backup = below(model.backup_count);
     bool is_certain;
     int expected = choose_target(backup, &options, &is_certain);
-    const sdb_status status =
-        sdb__restore(model.io, backup_name(backup), "restored", &options, &result);
+    sdb_status status = sdb__restore(model.io, backup_name(backup), "restored", &options, &result);
     struct io_file *file;
 
+    /* A restored copy could have written such a log, so the caller may have to name its history. */
+    if (status == SDB_INVALID && is_certain && !options.history &&
+        follows_unknown_writer(expected, model.backups[backup].commit)) {
+        ck_assert_msg(strstr(sdb_errmsg(), "written by a copy"), "%s", sdb_errmsg());
+        options.history = model.commits[expected].log_id;
+        options.until_commit = model.commits[expected].number;
+        options.until_ms = 0;
+        status = sdb__restore(model.io, backup_name(backup), "restored", &options, &result);
+    }
     if (status == SDB_OK) {
         ck_assert_msg(expected != NO_COMMIT, "an ambiguous or missing commit was restored");
         ck_assert_uint_eq(result.commit, model.commits[expected].number);
