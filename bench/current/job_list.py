@@ -7,6 +7,7 @@ MMAP, NO_LOG = "--mmap_read", "--disable_wal"
 PREVIOUS = "previous "  # before the name of an engine of the earlier release
 PEERS = {"sdb": "lmdb", "sdb-lsm": "rocksdb"}
 ENGINES = ["sdb-lsm", "sdb", "rocksdb", "lmdb"]
+B_TREES = ["sdb", "lmdb"]
 VECTOR_MEMTABLE = "memtable=vector;allow_concurrent_memtable_write=false;"
 KEY_SIZE = 20
 
@@ -47,7 +48,7 @@ class Job:
 
     def runs_on(self, engine: str) -> bool:
         """LMDB has no merges, so the B+tree would have no peer."""
-        return "merg" not in self.workloads or engine not in ("sdb", "lmdb")
+        return "merg" not in self.workloads or engine not in B_TREES
 
 
 ALL_SIZES = tuple(SIZES)
@@ -77,7 +78,7 @@ B_TREES_ONLY = {("overwrite", "ram"), ("scan4k", "cached")}
 
 
 def published_engines(name: str, size: str) -> list[str]:
-    return ["sdb", "lmdb"] if (name, size) in B_TREES_ONLY else ENGINES
+    return B_TREES if (name, size) in B_TREES_ONLY else ENGINES
 
 
 def option_of(name: str, size: str) -> str:

@@ -10,10 +10,12 @@ import shutil
 import subprocess
 import sys
 import time
+from collections import deque
 from pathlib import Path
 
 from bench_process import MIB, Run, describe, execute
-from job_list import ENGINES, JOBS, KEY_SIZE, SIZES, Contender, Job, contenders, published_engines
+from job_list import (B_TREES, ENGINES, JOBS, KEY_SIZE, SIZES, Contender, Job, contenders,
+                      published_engines)
 from job_table import FAILED, HEADER, KEY_COLUMNS, Rows, figures, summary
 from markdown_tables import find_block, read_rows, table
 
@@ -22,6 +24,7 @@ ROCKSDB_OPTIONS = ("block_based_table_factory={block_size=8192};bytes_per_sync=1
                    "num_levels=8;max_bytes_for_level_multiplier=8;enable_pipelined_write=true;"
                    f"max_background_jobs={min(16, 2 * (os.cpu_count() or 1))};")
 CACHED_PASSES = 4  # times --passes, because a pass over cached data is short
+UNSTEADY_DURATIONS = 3  # times --duration, for a round that starts cold or has a writer
 
 
 def budget_mb(options: argparse.Namespace, size: str) -> int:
@@ -33,9 +36,9 @@ def key_count(options: argparse.Namespace, size: str, job: Job) -> int:
     return int(data) // (KEY_SIZE + job.value_size)
 
 
-def round_count(options: argparse.Namespace, size: str, job: Job) -> int:
-    """A job that needs a steady state or a cold start runs once, for the time of all rounds."""
-    return int(options.rounds) if job.loads or (job.only_reads and size != "10x") else 1
+def round_count(options: argparse.Namespace, job: Job, engine: str) -> int:
+    """An LSM tree's writes run once, because they take long to reach a steady state."""
+    return 1 if job.overwrites and engine not in B_TREES else int(options.rounds)
 
 
 def data_flags(options: argparse.Namespace, size: str, job: Job, engine: str) -> list[str]:
@@ -59,12 +62,12 @@ def work_flags(options: argparse.Namespace, size: str, job: Job, engine: str) ->
         passes = options.passes * (CACHED_PASSES if size == "cached" else 1)
         # Without compaction to wait for, or with a read from the disk for each write, the rate is
         # steady long before the passes end.
-        is_short = engine in ("sdb", "lmdb") or (size == "10x" and "merg" in workloads)
+        is_short = engine in B_TREES or (size == "10x" and "merg" in workloads)
         flags += [f"--writes={passes * key_count(options, size, job)}",
                   f"--write_seconds={max(1, options.write_seconds // (6 if is_short else 1))}"]
     elif not job.loads:
-        seconds = options.duration * options.rounds // round_count(options, size, job)
-        flags.append(f"--duration={seconds}")
+        is_steady = job.only_reads and size != "10x"
+        flags.append(f"--duration={options.duration * (1 if is_steady else UNSTEADY_DURATIONS)}")
     if not job.loads:
         flags.append(f"--sync={options.sync}")
     if "while" in workloads:
@@ -121,10 +124,12 @@ def selected(options: argparse.Namespace, size: str, name: str) -> list[Contende
 def run_job(options: argparse.Namespace, size: str, name: str, threads: int) -> Rows:
     job = JOBS[name]
     runs: dict[Contender, list[Run]] = {who: [] for who in selected(options, size, name)}
-    for _ in range(round_count(options, size, job)):
+    for turn in range(options.rounds):
         flags = [f"--threads={threads}", f"--seed={time.time_ns() // 1000}"]
-        for who, done in runs.items():
-            done.append(run_once(options, size, job, who, flags))
+        order = deque(who for who in runs if turn < round_count(options, job, who.engine))
+        order.rotate(-turn)  # a run is affected by the memory and the writes of the one before it
+        for who in order:
+            runs[who].append(run_once(options, size, job, who, flags))
     rows = [[size, name, who.name, who.option or "-", str(threads),
              *figures(done, key_count(options, size, job))] for who, done in runs.items()]
     return {tuple(cells[:KEY_COLUMNS]): cells for cells in rows}
@@ -182,7 +187,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--cache-mb", type=int, default=256,
                         help="each engine's memory, which also scales the data")
     parser.add_argument("--duration", type=int, default=1, help="seconds of a round of reads")
-    parser.add_argument("--rounds", type=int, default=3, help="of reads and loads")
+    parser.add_argument("--rounds", type=int, default=3, help="of all but an LSM tree's overwrites")
     parser.add_argument("--passes", type=int, default=3, help="of overwrites and merges")
     parser.add_argument("--write-seconds", type=int, default=90, help="the limit of those passes")
     parser.add_argument("--threads", type=int, nargs="+", default=[1])
