@@ -90,15 +90,15 @@ static INLINE void prefetch_entry(const struct cached_extent *entry)
     }
 }
 
-struct cached_extent *sdb__extent_cache_find_range(struct pager *p, uint64_t id, uint64_t offset,
-                                                   size_t size)
+static INLINE struct cached_extent *pin_entry(struct pager *p, uint64_t id, uint64_t offset,
+                                              size_t size, bool prefetches)
 {
     struct extent_shard *shard = shard_of(p, id);
     struct cached_extent *entry;
 
     (void)pthread_mutex_lock(&shard->lock);
     entry = shard->buckets ? *bucket_of(shard, id) : NULL;
-    if (entry && size == SIZE_MAX) prefetch_entry(entry);
+    if (entry && prefetches) prefetch_entry(entry);
     while (entry && (entry->id != id || !contains(entry, offset, offset + size)))
         entry = entry->next;
     if (entry) {
@@ -111,7 +111,13 @@ struct cached_extent *sdb__extent_cache_find_range(struct pager *p, uint64_t id,
 
 struct cached_extent *sdb__extent_cache_find(struct pager *p, uint64_t id)
 {
-    return sdb__extent_cache_find_range(p, id, 0, SIZE_MAX);
+    return pin_entry(p, id, 0, SIZE_MAX, true);
+}
+
+struct cached_extent *sdb__extent_cache_find_range(struct pager *p, uint64_t id, uint64_t offset,
+                                                   size_t size)
+{
+    return pin_entry(p, id, offset, size, false);
 }
 
 uint64_t sdb__extent_cache_stamp(const struct pager *p)

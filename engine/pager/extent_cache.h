@@ -30,9 +30,9 @@ struct cached_extent {
     _Alignas(16) uint8_t data[];
 };
 
-/* The whole extent with this id, pinned; or NULL. */
+/* The whole extent with this id, pinned and prefetched for a reader of all of it; or NULL. */
 struct cached_extent *sdb__extent_cache_find(struct pager *pager, uint64_t id);
-/* An entry that contains this range of the extent, pinned; or NULL. */
+/* An entry that contains this range of the extent, pinned; or NULL. SIZE_MAX is all of it. */
 struct cached_extent *sdb__extent_cache_find_range(struct pager *pager, uint64_t id,
                                                    uint64_t offset, size_t size);
 /*

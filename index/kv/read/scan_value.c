@@ -78,9 +78,11 @@ sdb_status sdb__scan_pin_value(struct scan *scan, struct read_value *large, stru
     if (get_inline(scan, out_value)) return SDB_OK;
     sdb_db *db = scan->keyspace->db;
     struct value_pin *pin = &large->pinned;
+    const uint64_t id = get_u64(out_value->data);
 
     if (scan->maps_values) pin->mapped = scan_pin_mapped(scan, *out_value);
-    if (!pin->mapped) pin->cached = sdb__extent_cache_find(db->pager, get_u64(out_value->data));
+    /* Without a prefetch, since many scans read little of each value. */
+    if (!pin->mapped) pin->cached = sdb__extent_cache_find_range(db->pager, id, 0, SIZE_MAX);
     if (pin->cached && pin->cached->stamp > scan->extent_stamp && !MUTANT(reused_extent_scanned))
         value_unpin(db->allocator, pin);
     if (!value_is_pinned(pin))
