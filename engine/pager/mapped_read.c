@@ -17,11 +17,16 @@ static_assert((int)APRON_BEFORE <= (int)FILE_VIEW_MARGIN &&
               "the view's margins are the aprons");
 static_assert((int)FIRST_SLOTS == (int)FIRST_WORDS, "each id with a slot has a state word");
 
+bool sdb__pager_can_map(const struct pager *p)
+{
+    /* The parent could truncate the file under a second mapping. */
+    return (!p->parent || MUTANT(named_snapshot_mapped)) &&
+           sdb__file_view_is_possible(p->options.file);
+}
+
 void sdb__pager_set_mmap_limit(struct pager *p, uint64_t bytes)
 {
-    if (p->parent) return; /* the parent could truncate the file under a second mapping */
-    if (bytes == pager_mmap_limit(p) || (bytes && !sdb__file_view_is_possible(p->options.file)))
-        return;
+    if (bytes == pager_mmap_limit(p) || (bytes && !sdb__pager_can_map(p))) return;
     (void)pthread_mutex_lock(&p->map_lock);
     atomic_store(&p->at.mapped.limit_bytes, bytes);
     sdb__file_view_release(&p->view, bytes);

@@ -21,10 +21,12 @@
 
 #include "engine/pager/optimistic.h"
 
+/* False for a named snapshot, and if the file does not allow it. */
+bool sdb__pager_can_map(const struct pager *pager);
 /* Sets how many bytes at the start of the file may be mapped; 0 is none. Pins stay valid. */
 void sdb__pager_set_mmap_limit(struct pager *pager, uint64_t bytes);
 
-/* That limit. It is 0 if the file cannot be mapped, and for a named snapshot. */
+/* That limit. It is 0 if the pager cannot map its file. */
 static inline uint64_t pager_mmap_limit(const struct pager *pager)
 {
     return atomic_load_explicit(&resident_of(pager)->mapped.limit_bytes, memory_order_relaxed);

@@ -332,8 +332,8 @@ START_TEST(a_statement_outlasts_the_database_that_was_replaced)
     DO("CREATE TABLE t(a); PRAGMA cache_size = 1000");
     OK(sdb_stmt_prepare(sql, "SELECT * FROM t", SDB_SQL_WHOLE, &stmt, NULL));
     OK(sdb_sql_replace(sql, "main", second));
-    ck_assert_uint_eq(first->cache_requests.count, 0);
-    ck_assert_uint_eq(second->cache_requests.count, 1);
+    ck_assert_uint_eq(first->cache_requests.sizes.count, 0);
+    ck_assert_uint_eq(second->cache_requests.sizes.count, 1);
     ck_assert_uint_eq(first->keyspaces[first->keyspace_count - 1]->holds & ~KEYSPACE_BORROWED, 0);
     OK(sdb_close(first));
     sdb_stmt_free(stmt);

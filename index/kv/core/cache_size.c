@@ -22,8 +22,8 @@ void sdb__cache_requests_init(sdb_db *db)
 
 void sdb__cache_requests_done(sdb_db *db)
 {
-    sdb__mem_free(db->allocator, db->cache_requests.sizes);
-    sdb__mem_free(db->allocator, db->cache_requests.mmap.sizes);
+    sdb__mem_free(db->allocator, db->cache_requests.sizes.items);
+    sdb__mem_free(db->allocator, db->cache_requests.mmap.sizes.items);
     (void)pthread_mutex_destroy(&db->cache_requests.lock);
 }
 
@@ -65,14 +65,13 @@ static void follow_requests(sdb_db *db)
 {
     const struct cache_requests *r = &db->cache_requests;
     const uint64_t usual = db->options.cache_bytes;
-    uint64_t bytes = CACHE_BYTES_LEAST;
+    uint64_t bytes = size_list_largest(&r->sizes);
 
     ASSERT_HELD(&db->cache_requests.lock);
-    for (size_t i = 0; i < r->count; i++)
-        if (r->sizes[i] > bytes) bytes = r->sizes[i];
+    if (bytes < CACHE_BYTES_LEAST) bytes = CACHE_BYTES_LEAST;
     /* The next connection probably wants a large cache again, and its pages. */
-    if (!r->count && !r->defaults) bytes = r->bytes;
-    if (bytes < usual && (!r->count || r->defaults || r->keeps_default || db->is_memory))
+    if (!r->sizes.count && !r->defaults) bytes = r->bytes;
+    if (bytes < usual && (!r->sizes.count || r->defaults || r->keeps_default || db->is_memory))
         bytes = usual;
     sdb__cache_resize(db, bytes);
 }
@@ -83,13 +82,8 @@ sdb_status sdb__cache_request(sdb_db *db, uint64_t bytes)
     sdb_status status = SDB_OK;
 
     (void)pthread_mutex_lock(&r->lock);
-    if (bytes == CACHE_DEFAULT_SIZE) {
-        r->defaults++;
-    } else {
-        status = sdb__mem_reserve(db->allocator, &r->sizes, &r->capacity, r->count + 1,
-                                  sizeof *r->sizes);
-        if (status == SDB_OK) r->sizes[r->count++] = bytes;
-    }
+    if (bytes == CACHE_DEFAULT_SIZE) r->defaults++;
+    else status = size_list_add(&r->sizes, db->allocator, bytes);
     /* A new connection has had no chance to set its size, so it does not shrink the cache. */
     if (status == SDB_OK && (bytes != CACHE_DEFAULT_SIZE || r->bytes < db->options.cache_bytes))
         follow_requests(db);
@@ -106,11 +100,7 @@ void sdb__cache_withdraw(sdb_db *db, uint64_t bytes)
         assert(r->defaults > 0);
         r->defaults--;
     } else {
-        size_t at = 0;
-
-        while (at < r->count && r->sizes[at] != bytes) at++;
-        assert(at < r->count);
-        r->sizes[at] = r->sizes[--r->count];
+        size_list_remove(&r->sizes, bytes);
     }
     follow_requests(db);
     (void)pthread_mutex_unlock(&r->lock);

@@ -25,8 +25,7 @@ enum { CACHE_DEFAULT_SIZE = 0, CACHE_BYTES_LEAST = 1024 * 1024 };
 
 struct cache_requests {
     pthread_mutex_t lock;
-    uint64_t *sizes; /* those other than CACHE_DEFAULT_SIZE */
-    size_t count, capacity;
+    struct size_list sizes; /* those other than CACHE_DEFAULT_SIZE */
     size_t defaults;
     _Atomic bool keeps_default;
     _Atomic uint64_t bytes; /* the result */

@@ -18,7 +18,10 @@ uint64_t sdb__mmap_granted(const sdb_db *db, uint64_t request)
 {
     const uint64_t bytes = with_option(db, request);
 
-    return bytes && sdb__file_view_is_possible(db->file) ? bytes : 0;
+    if (!bytes) return 0;
+    return (db->guest ? sdb__file_view_is_possible(db->file) : sdb__pager_can_map(db->pager))
+               ? bytes
+               : 0;
 }
 
 void sdb__mmap_follow(sdb_db *engine, const sdb_db *db)
@@ -30,23 +33,13 @@ sdb_status sdb__mmap_request(sdb_db *db, uint64_t before, uint64_t bytes)
 {
     struct mmap_requests *r = &db->cache_requests.mmap;
     sdb_status status = SDB_OK;
-    uint64_t largest = 0;
-    size_t at = 0;
 
     if (bytes == before) return SDB_OK;
     (void)pthread_mutex_lock(&db->cache_requests.lock);
-    while (at < r->count && r->sizes[at] != before) at++;
-    assert(at < r->count || !before);
-    if (!before)
-        status = sdb__mem_reserve(db->allocator, &r->sizes, &r->capacity, r->count + 1,
-                                  sizeof *r->sizes);
+    if (before) size_list_remove(&r->sizes, before);
+    if (bytes) status = size_list_add(&r->sizes, db->allocator, bytes);
     if (status == SDB_OK) {
-        r->count += !before;
-        r->count -= !bytes;
-        r->sizes[at] = bytes ? bytes : r->sizes[r->count];
-        for (size_t i = 0; i < r->count; i++)
-            if (r->sizes[i] > largest) largest = r->sizes[i];
-        r->largest = largest;
+        r->largest = size_list_largest(&r->sizes);
         if (db->guest) sdb__guest_visit_engine(db, sdb__mmap_follow);
         else sdb__mmap_follow(db, db);
     }

@@ -12,9 +12,10 @@
 #include <sdb/db.h>
 #include <stdatomic.h>
 
+#include "index/kv/core/size_list.h"
+
 struct mmap_requests {
-    uint64_t *sizes; /* none is 0 */
-    size_t count, capacity;
+    struct size_list sizes; /* none is 0 */
     _Atomic uint64_t largest;
 };
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_mapped_reads.c: reads through a mapping of the file, beside everything that changes it. */
 #include <fcntl.h>
+#include <sdb/snapshot.h>
 #include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -490,6 +491,21 @@ START_TEST(a_forked_child_does_not_keep_the_file_locked)
 }
 END_TEST
 
+START_TEST(a_named_snapshot_maps_nothing)
+{
+    sdb_db *snapshot;
+
+    store_values(LARGE, 1);
+    OK(sdb_snapshot_make(db, "s"));
+    OK(sdb_snapshot_open(db, "s", &snapshot));
+    OK(sdb__mmap_request(snapshot, 0, UINT32_MAX));
+    ck_assert_uint_eq(pager_mmap_limit(snapshot->pager), 0);
+    ck_assert_uint_eq(sdb__mmap_granted(snapshot, UINT32_MAX), 0);
+    ck_assert_uint_eq(sdb__mmap_granted(db, UINT32_MAX), UINT64_MAX);
+    OK(sdb_close(snapshot));
+}
+END_TEST
+
 static bool can_map(void)
 {
     const char *temporary = getenv("TMPDIR");
@@ -525,6 +541,7 @@ int main(void)
         tcase_add_test(cases, an_erasure_reports_a_pinned_leaf);
         tcase_add_loop_test(cases, another_owner_leaves_a_borrowed_value_alone, 0, 3);
         tcase_add_test(cases, a_read_without_a_transaction_keeps_the_hold);
+        tcase_add_test(cases, a_named_snapshot_maps_nothing);
         tcase_add_test(cases, a_forked_child_does_not_keep_the_file_locked);
     }
     suite_add_tcase(suite, cases);

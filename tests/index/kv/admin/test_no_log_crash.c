@@ -366,6 +366,10 @@ START_TEST(a_full_disk_refuses_commits_and_loses_none)
     while ((status = commit(&store, done + 1, SDB_DURABILITY_DEFAULT)) == SDB_OK) done++;
     IS(status, SDB_FULL);
     ck_assert_uint_gt(done, 0);
+    if (kv_direct() && sdb_sync(store.db) == SDB_OK) { /* the file's own free space can suffice */
+        ck_assert_uint_eq(count_durable(io), done);
+        return;
+    }
     IS(sdb_sync(store.db), SDB_FULL);
     IS(commit(&store, done + 1, SDB_DURABILITY_DEFAULT), SDB_FULL);
     sdb__sim_set_faults(io, &none);
