@@ -174,7 +174,7 @@ uninstall-hook:
 pkgincludedir = $(includedir)/sdb
 pkginclude_HEADERS = include/sdb/sdb.h include/sdb/status.h include/sdb/db.h include/sdb/kv.h \
   include/sdb/async.h include/sdb/changes.h include/sdb/load.h include/sdb/snapshot.h \
-  include/sdb/guard.h include/sdb/sync.h include/sdb/id.h \
+  include/sdb/guard.h include/sdb/sync.h include/sdb/id.h include/sdb/tuple.h \
   include/sdb/sequence.h include/sdb/limit.h include/sdb/lease.h include/sdb/trie.h \
   include/sdb/table.h include/sdb/heap.h include/sdb/cache.h include/sdb/ring.h \
   include/sdb/lock.h include/sdb/promise.h include/sdb/filter.h \
