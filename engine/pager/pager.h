@@ -63,6 +63,12 @@ struct pager_options {
     const sdb_allocator *allocator;
     uint64_t cache_bytes; /* frames, page map, state words */
     uint64_t cache_most_bytes; /* what sdb__pager_resize may make of that */
+    /*
+     * For a cache that shares its memory with others; otherwise NULL. It is called with
+     * packing_context when `bytes` are read that the cache may have no room for, and may call
+     * sdb__pager_set_share. The thread may hold latches, but no lock of the pager.
+     */
+    void (*on_pressure)(void *context, uint64_t bytes);
     sdb_cache_policy cache_policy;
     bool readonly;
     bool defers_map; /* partial_map.h */
@@ -400,6 +406,14 @@ uint64_t sdb__pager_now_ms(void);
  * be written. Any thread may call these two, at any time.
  */
 void sdb__pager_resize(struct pager *pager, uint64_t cache_bytes);
+/* A second limit on that budget, for a pager with on_pressure. It is 0 at first. */
+void sdb__pager_set_share(struct pager *pager, uint64_t bytes);
+/* The memory that remains however small the budget is. */
+uint64_t sdb__pager_least_bytes(struct pager *pager);
+/* The address space of the frames, which a smaller budget does not give back. */
+uint64_t sdb__pager_frame_address_bytes(struct pager *pager);
+/* Frees the buffers and I/O queues that are kept for reuse. */
+void sdb__pager_free_spares(struct pager *pager);
 /* Returns as much of the cache's memory as that would, but keeps the budget. */
 void sdb__pager_release_memory(struct pager *pager);
 

@@ -98,7 +98,9 @@ struct pager {
     uint32_t overdrawn_limit; /* the least frame_limit until pages can be written again, or 0 */
     uint32_t overdue;         /* frames that were asked for while some of these were in use */
     _Atomic uint32_t live;    /* frames not given up for the page map's memory and what is lent */
-    _Atomic uint64_t budget_bytes; /* options.cache_bytes, or what it has been resized to */
+    _Atomic uint64_t budget_bytes; /* the lesser of the next two */
+    uint64_t wanted_bytes;    /* options.cache_bytes, or what it has been resized to */
+    uint64_t share_bytes;     /* sdb__pager_set_share, or UINT64_MAX */
     uint64_t lent_bytes;      /* of the budget: sdb__pager_lend */
     uint64_t extent_bytes;    /* of the budget: at least what `extents` holds */
     _Atomic uint64_t other_bytes; /* memory beside frames that counts as cache; under map_lock */

@@ -34,6 +34,8 @@ extern "C" {
 typedef struct sdb_db sdb_db;
 /* The secret that opens an encrypted database. See sdb/encryption.h. */
 typedef struct sdb_encryption_key sdb_encryption_key;
+/* Memory that several databases share. See sdb/memory_budget.h. */
+typedef struct sdb_memory_budget sdb_memory_budget;
 
 /*
  * Where the library takes its memory from. `resize` behaves as realloc: a NULL pointer allocates,
@@ -190,7 +192,8 @@ typedef int (*sdb_open_progress_fn)(void *context, sdb_phase phase, uint64_t don
  *
  * Memory is taken as it is needed, up to these sizes. Under a memory limit (of a cgroup, v1 or v2,
  * `ulimit -v` or `ulimit -d`) the defaults of cache_bytes and version_bytes are at most a quarter
- * of the limit, and that of txn_memory_bytes a sixteenth. Each open database has its own.
+ * of the limit, and that of txn_memory_bytes a sixteenth. Each open database has its own, unless it
+ * has a memory_budget.
  */
 typedef struct sdb_options {
     size_t size;               /* sizeof(sdb_options): how later fields are told from none */
@@ -305,13 +308,18 @@ typedef struct sdb_options {
      * cannot be mapped (docs/engine/mapped-reads.md); see sdb_stats.mapped_bytes. Default: 0.
      */
     uint64_t mmap_bytes;
+    /*
+     * The cache takes its memory from this budget, and cache_bytes is only its upper limit. Other
+     * defaults change too (sdb/memory_budget.h). Default: none.
+     */
+    sdb_memory_budget *memory_budget;
 } sdb_options;
 
 #ifdef __cplusplus
 #define SDB_OPTIONS_INIT                                                                           \
     sdb_options{sizeof(sdb_options), 0, 0, 0, 0, 0, SDB_DURABILITY_DEFAULT, 0, SDB_BACKEND_AUTO,   \
                 nullptr, nullptr, nullptr, 0, SDB_CACHE_DEFAULT, 0, nullptr, 0, nullptr, 0,        \
-                SDB_COMPRESSION_NONE, 0, 0, 0, 0, 0, nullptr, nullptr}
+                SDB_COMPRESSION_NONE, 0, 0, 0, 0, 0, nullptr, nullptr, 0, nullptr}
 #else
 #define SDB_OPTIONS_INIT ((sdb_options){.size = sizeof(sdb_options)})
 #endif

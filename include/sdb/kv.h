@@ -70,7 +70,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_keyspace_open(sdb_db *db, const char *name, 
  * file. In memory they are not, so only writing and reading the file cost time: per page of 8 KiB
  * some 4 µs to compress and 1 to decompress with LZ4, 10 and 2 with ZSTD (level 3; level 19 takes
  * 0.7 ms). A page that would not become smaller by at least 512 bytes is stored as it is. Values
- * too large for a page (a quarter of it) are not compressed.
+ * too large for a page (a quarter of it) are compressed by themselves.
  */
 #define SDB_COMPRESSION_LEVEL_MAX 19u
 
@@ -339,6 +339,15 @@ SDB_API SDB_MUST_USE sdb_status sdb_savepoint_rollback(sdb_txn *txn, uint64_t sa
  */
 SDB_API SDB_MUST_USE sdb_status sdb_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
                                         sdb_slice *out_value);
+
+/*
+ * sdb_get for `count` keys, whose reads from the disk are issued together. out_statuses[i] is
+ * SDB_OK or SDB_NOTFOUND, and any other failure is the call's result. The values are borrowed until
+ * the next sdb_get_many on this transaction, the next change made in it, or its end.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_get_many(sdb_txn *txn, sdb_keyspace *keyspace,
+                                             const sdb_slice *keys, size_t count,
+                                             sdb_slice *out_values, sdb_status *out_statuses);
 
 /*
  * The newest committed value of `key`, copied into buffer[0…capacity), without a transaction.

@@ -165,6 +165,7 @@ struct sdb_db {
     struct io_file *file;
     struct pager *pager;
     struct cache_requests cache_requests;
+    struct budget_member *budget_member; /* shared_budget.h; NULL without options.memory_budget */
     struct btree catalog;
     struct host *host;           /* it shares the file, and has opened it itself */
     struct guest *_Atomic guest; /* it uses the engine of another handle */
