@@ -105,6 +105,7 @@ struct sdb_txn {
     uint32_t stored_features; /* those that it has found in the file (txn_features.h) */
     uint32_t priority_hold; /* 0: it has no priority (priority.h) */
     struct txn_expiry expiry; /* zero between transactions */
+    struct get_many *many; /* NULL before the first sdb_get_many; later transactions reuse it */
 };
 
 /* Whether it has been committed or aborted. A read-only one has its snapshot until then. */

@@ -265,6 +265,9 @@ struct lsm_table *sdb__lsm_next_table(struct lsm_search *search, uint64_t before
  * far as can be told.
  */
 uint64_t sdb__lsm_missing(struct lsm *lsm, struct bytes key);
+/* The same for a get in a snapshot, including the memtable and the tree of large values. */
+uint64_t sdb__lsm_missing_to_get(struct lsm *lsm, const struct snapshot *snapshot,
+                                 struct bytes key);
 /* Hands over what only views have that nobody needs, to be freed. Under commit_lock. */
 void sdb__lsm_release(struct lsm *lsm);
 /* The same of all tables below the top, if no merge is on its way. Under commit_lock. */

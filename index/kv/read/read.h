@@ -60,6 +60,13 @@ SDB_MUST_USE static inline sdb_status sdb__read_pinned(sdb_keyspace *keyspace, s
     return sdb__read_pinned_at(keyspace, NULL, key, snapshot, omits_large, value, out_expiry);
 }
 
+/*
+ * True if the snapshot's value in a local B+tree is a large one that is neither cached nor mapped.
+ * This reads the key's leaf, but not the value. A failure gives false.
+ */
+bool sdb__read_find_uncached(sdb_keyspace *keyspace, struct bytes key,
+                             const struct snapshot *snapshot, struct extent *out_extent);
+
 /* Frees txn->value for the next read. The last value stays, because the key may lie in it. */
 static inline void rotate_values(sdb_txn *txn)
 {
