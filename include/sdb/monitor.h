@@ -49,7 +49,8 @@ typedef enum sdb_background_job {
     SDB_BACKGROUND_COMPACTION, /* of an LSM keyspace */
     SDB_BACKGROUND_EXPIRY,     /* removing expired values */
     SDB_BACKGROUND_RECLAIM,    /* freeing the pages of dropped keyspaces and deleted ranges */
-    SDB_BACKGROUND_MODEL       /* maintenance of a data model, such as a text or vector index */
+    SDB_BACKGROUND_MODEL,      /* maintenance of a data model, such as a text or vector index */
+    SDB_BACKGROUND_FILTER      /* a pass of a compaction filter (sdb/compaction_filter.h) */
 } sdb_background_job;
 
 /* Only the library creates this struct. It is borrowed during the callback. */

@@ -10,7 +10,7 @@ struct error_callback {
     _Atomic bool is_taken;
     void *context; /* is set before `fn` */
     _Atomic sdb_background_error_fn fn;
-    _Atomic int last_status[SDB_BACKGROUND_MODEL + 1];
+    _Atomic int last_status[SDB_BACKGROUND_FILTER + 1];
     _Atomic bool was_fatal;
 };
 

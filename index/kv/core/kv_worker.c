@@ -64,6 +64,11 @@ void sdb__worker_mark_engine_thread(void)
     is_engine_thread = true;
 }
 
+void sdb__worker_unmark_engine_thread(void)
+{
+    is_engine_thread = false;
+}
+
 bool sdb__worker_is_engine_thread(void)
 {
     return is_engine_thread;

@@ -86,6 +86,8 @@ SDB_MUST_USE sdb_status sdb__worker_wait(struct worker *worker, char out_why[WOR
 
 /* Marks a thread that works for an engine in the background, and not within a user's call. */
 void sdb__worker_mark_engine_thread(void);
+/* Takes the mark off a worker whose job uses the handle as a program does, under any owner. */
+void sdb__worker_unmark_engine_thread(void);
 bool sdb__worker_is_engine_thread(void);
 
 #endif

@@ -40,6 +40,9 @@ void sdb__turn_end_txn(sdb_txn *txn);
 /* Clears *has_turn. Does nothing unless it is set. */
 void sdb__turn_end(sdb_db *db, bool *has_turn);
 bool sdb__share_holds_lock(sdb_db *db);
+/* While it is set, the calling thread's commits do not release the lock of sdb_share_lock. */
+void sdb__share_set_keeps_lock(bool keeps);
+bool sdb__share_keeps_lock(void);
 
 struct exclusion;
 

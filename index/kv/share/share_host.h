@@ -177,7 +177,8 @@ static inline bool host_is_lazy_reader(const struct host *host)
 /* Whether a commit releases the write lock: not while a thread has a turn (turns.h). */
 static inline bool commit_ends_turns(const sdb_db *db)
 {
-    return atomic_load(&db->turns.count) == 0 && atomic_load(&db->turns.long_count) == 0;
+    return atomic_load(&db->turns.count) == 0 && atomic_load(&db->turns.long_count) == 0 &&
+           !sdb__share_keeps_lock();
 }
 
 /* A request while it is served. */

@@ -205,6 +205,18 @@ void sdb_share_unlock(sdb_db *db)
     if (member) sdb__write_lock_release(member->board, member->id);
 }
 
+static _Thread_local bool commits_keep_lock;
+
+void sdb__share_set_keeps_lock(bool keeps)
+{
+    commits_keep_lock = keeps;
+}
+
+bool sdb__share_keeps_lock(void)
+{
+    return commits_keep_lock;
+}
+
 int sdb_share_has_lock(sdb_db *db)
 {
     return db && !db->inherited && sdb__share_holds_lock(db);
@@ -345,7 +357,7 @@ static bool must_release_for_caller(const sdb_txn *txn)
 {
     sdb_db *db = txn->db;
 
-    return db->turns.long_count && !db->inherited && txn->has_snapshot &&
+    return db->turns.long_count && !db->inherited && txn->has_snapshot && !commits_keep_lock &&
            !maintenance_in_step(&db->maintenance) && sdb__share_is_locked_by_caller(db);
 }
 
