@@ -21,8 +21,8 @@
 
 enum { MAP_ENTRY_SIZE = 16 };
 
-/* PLACE_PACKED: a page that takes fewer blocks than its size (pack.h); 3 is kept for extents */
-enum place_kind { PLACE_PAGE = 0, PLACE_EXTENT = 1, PLACE_PACKED = 2 };
+/* PLACE_PACKED is a compressed page (pack.h), and PLACE_PACKED_EXTENT a compressed value. */
+enum place_kind { PLACE_PAGE = 0, PLACE_EXTENT = 1, PLACE_PACKED = 2, PLACE_PACKED_EXTENT = 3 };
 
 static inline uint64_t place_pack(uint64_t first, uint64_t blocks, enum place_kind kind)
 {
@@ -53,6 +53,17 @@ static inline uint64_t place_offset(uint64_t place)
 static inline bool place_is_page(uint64_t place)
 {
     return place && (place_kind(place) == PLACE_PAGE || place_kind(place) == PLACE_PACKED);
+}
+
+static inline bool place_is_packed_extent(uint64_t place)
+{
+    return place_kind(place) == PLACE_PACKED_EXTENT;
+}
+
+/* An extent, compressed or not. */
+static inline bool place_is_extent(uint64_t place)
+{
+    return place_kind(place) == PLACE_EXTENT || place_is_packed_extent(place);
 }
 
 /* Bytes of the blocks. */

@@ -76,6 +76,14 @@ size_t sdb__pack(struct pack_room *room, struct packing how, const uint8_t *page
 SDB_MUST_USE sdb_status sdb__unpack(struct pack_room *room, uint8_t *memory, size_t size,
                                     const char **out_wrong);
 
+/* Compresses other bytes, without a dictionary. Returns 0 if they do not fit into `capacity`. */
+size_t sdb__pack_bytes(struct pack_room *room, struct packing how, const uint8_t *from, size_t size,
+                       uint8_t *to, size_t capacity);
+/* The reverse. SDB_CORRUPT, without a message: they do not expand to exactly `to_size` bytes. */
+SDB_MUST_USE sdb_status sdb__unpack_bytes(struct pack_room *room, unsigned algorithm,
+                                          const uint8_t *from, size_t size, uint8_t *to,
+                                          size_t to_size);
+
 /* A list of rooms that wait for their next use. Not locked. Zero-initialise. */
 struct pack_rooms {
     struct pack_room *first;

@@ -53,7 +53,7 @@ struct page {
 struct extent {
     uint64_t place;
     uint64_t checksum;
-    uint64_t size; /* bytes */
+    uint64_t size; /* bytes, before any compression */
     bool is_transient; /* it was adopted and detached between two checkpoints, so none names it */
 };
 
@@ -189,7 +189,9 @@ bool sdb__pager_is_here(const struct pager *pager, uint64_t id);
 
 /* From the next checkpoint on, only those who know `feature` (superblock.h) may open the file. */
 void sdb__pager_need_feature(struct pager *pager, uint32_t feature);
-/* Takes that back. A checkpoint then clears FEATURE_PREPARED, unless its `state` has it. */
+/* True if the file has the feature, or its next checkpoint will. */
+bool sdb__pager_has_feature(struct pager *pager, uint32_t feature);
+/* Takes a need back. A checkpoint then clears FEATURE_PREPARED, unless its `state` has it. */
 void sdb__pager_drop_feature(struct pager *pager, uint32_t feature);
 
 /* ---- extents ------------------------------------------------------------------------------ */

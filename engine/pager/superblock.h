@@ -45,16 +45,20 @@ enum {
     FEATURE_SQL_3_54 = 1 << 17,
     FEATURE_SQL_CHUNKS = 1 << 18, /* rows may refer to values that are stored in chunks */
     FEATURE_SQL_SHAPES = 1 << 19, /* results of semantics version 6 */
+    FEATURE_COMPRESSED_VALUES = 1 << 20, /* extents may be compressed */
     /* those that this library knows */
     SUPERBLOCK_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
                           FEATURE_DENSE | FEATURE_LSM | FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS |
                           FEATURE_SQL_METHODS | FEATURE_SQL_ENGINES | FEATURE_PREPARED |
                           FEATURE_SQL_TYPES | FEATURE_SQL_TIME_KEYS | FEATURE_SQL_GEOGRAPHY |
                           FEATURE_SQL_STANDARD | FEATURE_SQL_3_54 | FEATURE_SQL_CHUNKS |
-                          FEATURE_SQL_SHAPES,
+                          FEATURE_SQL_SHAPES | FEATURE_COMPRESSED_VALUES,
     /* These describe the pages of one file, and applying a commit sets them where needed. */
     FILE_LOCAL_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
-                          FEATURE_DENSE | FEATURE_LSM | FEATURE_PREPARED | FEATURE_ENCRYPTED,
+                          FEATURE_DENSE | FEATURE_LSM | FEATURE_PREPARED | FEATURE_ENCRYPTED |
+                          FEATURE_COMPRESSED_VALUES,
+    /* Replication entries state these. Compressed values reach other members in a snapshot. */
+    REPLICATED_FEATURES = (SUPERBLOCK_FEATURES & ~FILE_LOCAL_FEATURES) | FEATURE_COMPRESSED_VALUES,
     /* An archived log may need these without refusing a reader of log format 1 or 2. */
     UNSTATED_LOG_FEATURES = FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS | FEATURE_SQL_METHODS |
                             FEATURE_SQL_ENGINES | FEATURE_SQL_TYPES | FEATURE_SQL_GEOGRAPHY,

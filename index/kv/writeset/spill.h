@@ -115,6 +115,7 @@ struct spill {
     struct buffer found;    /* what the last find or seek gave */
     struct buffer target;   /* a key being sought */
     bool is_searched;       /* a find or seek has asked the runs */
+    bool has_raw_values;    /* of a compressed keyspace; the commit may compress them */
     bool last;              /* runs[0] is the one for the log; nothing else can be asked */
     struct write_bounds largest; /* of the keys in the runs; kept by the write set */
 };
