@@ -83,6 +83,7 @@ struct wal_options {
     uint64_t segment_bytes;
     const char *archive; /* copied; NULL: segments are not kept. See wal_archive.h */
     bool packed;         /* records are compressed with LZ4 where that makes them shorter */
+    bool saves_memory;   /* the buffers do not grow, and no record is stored through a mapping */
 };
 
 /* Bytes to append; a body is the concatenation of several. */

@@ -135,7 +135,7 @@ static bool fits_locked(struct wal *wal, size_t need)
         uint8_t *data;
 
         if (capacity > WAL_BUFFER_MOST) capacity = WAL_BUFFER_MOST;
-        if (capacity == buffer->capacity) return false;
+        if (capacity == buffer->capacity || wal->saves_memory) return false;
         data = sdb__mem_resize(wal->allocator, buffer->data, capacity);
         if (!data) return false; /* goes on with what it has */
         buffer->data = data;
@@ -175,7 +175,7 @@ static void ask_ahead(const uint8_t *end, size_t bytes)
 static bool store_locked(struct wal *wal, size_t offset, size_t bytes)
 {
     const struct wal_buffer *buffer = &wal->buffers[wal->active];
-    bool stores = wal->mapping && bytes <= WAL_STORE_MOST;
+    bool stores = wal->mapping && bytes <= WAL_STORE_MOST && !wal->saves_memory;
     uint8_t *place;
     bool storing;
 

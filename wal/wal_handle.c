@@ -80,6 +80,7 @@ sdb_status sdb__wal_begin(const struct wal_options *options, struct wal **out_wa
     wal->identity = options->identity;
     wal->previous = options->previous;
     wal->skipped = options->skipped;
+    wal->saves_memory = options->saves_memory;
     wal->usual_segment_bytes = most < WAL_SEGMENT_LEAST ? WAL_SEGMENT_LEAST : most;
     atomic_init(&wal->segment_bytes, wal->usual_segment_bytes);
     wal->position = wal->durable = options->first_lsn;

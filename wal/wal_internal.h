@@ -122,6 +122,7 @@ struct wal {
     int reason_errno;
     /* somebody flushes without syncing: records go to the map where they can */
     _Atomic bool mapping;
+    bool saves_memory; /* as in wal_options */
     uint64_t unsynced_records; /* since the last sync began */
     unsigned small_syncs;      /* consecutive syncs of few records (wal_group.c) */
     _Atomic bool storing; /* they did with the last records: maps are of use */

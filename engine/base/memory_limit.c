@@ -42,9 +42,9 @@ static uint64_t cached_cgroup_limit(void)
     return atomic_load(&limit);
 }
 
-uint64_t sdb__memory_limit(void)
+uint64_t sdb__memory_address_limit(void)
 {
-    uint64_t limit = OS_HAS_CONTAINERS ? cached_cgroup_limit() : UINT64_MAX;
+    uint64_t limit = UINT64_MAX;
     struct rlimit resource;
 
     if (getrlimit(RLIMIT_AS, &resource) == 0 && resource.rlim_cur != RLIM_INFINITY)
@@ -52,6 +52,12 @@ uint64_t sdb__memory_limit(void)
     if (getrlimit(RLIMIT_DATA, &resource) == 0 && resource.rlim_cur != RLIM_INFINITY)
         limit = lower(limit, resource.rlim_cur);
     return limit;
+}
+
+uint64_t sdb__memory_limit(void)
+{
+    return lower(OS_HAS_CONTAINERS ? cached_cgroup_limit() : UINT64_MAX,
+                 sdb__memory_address_limit());
 }
 
 uint64_t sdb__memory_share(uint64_t limit, uint64_t usual, unsigned share)

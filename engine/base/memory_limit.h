@@ -11,6 +11,8 @@
  * The cgroup limit is read at most once a second.
  */
 uint64_t sdb__memory_limit(void);
+/* The lower of those two `ulimit` values, which also count mappings that are not in use. */
+uint64_t sdb__memory_address_limit(void);
 
 /* `usual` bytes, or 1/`share` of sdb__memory_limit if that is less; at least 1 MiB. */
 uint64_t sdb__memory_default(uint64_t usual, unsigned share);

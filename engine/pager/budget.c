@@ -36,7 +36,8 @@ void sdb__pool_measure_locked(struct pager *p)
 
 uint32_t sdb__pool_limit_locked(const struct pager *p, uint64_t other_bytes)
 {
-    uint64_t other = other_bytes + p->lent_bytes + p->extent_bytes;
+    uint64_t other = other_bytes + p->lent_bytes + p->extent_bytes +
+                     (p->options.on_pressure ? frame_table_bytes(p) : 0);
     uint64_t left = other < p->budget_bytes ? p->budget_bytes - other : 0;
     uint64_t fitting = left / frame_cost(p);
     uint32_t limit = fitting < p->frame_count ? (uint32_t)fitting : p->frame_count;

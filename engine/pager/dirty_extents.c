@@ -58,7 +58,9 @@ struct dirty_value {
 
 static uint64_t dirty_budget(const struct pager *p)
 {
-    return p->options.cache_bytes / DIRTY_CACHE_DIVISOR;
+    const uint64_t cache_bytes = p->options.on_pressure ? p->budget_bytes : p->options.cache_bytes;
+
+    return cache_bytes / DIRTY_CACHE_DIVISOR;
 }
 
 static uint64_t base_size(const struct dirty_value *value)
@@ -344,7 +346,7 @@ static void unlock_after_writes(struct dirty_extents *dirty)
     (void)pthread_mutex_unlock(&dirty->write_lock);
 }
 
-static sdb_status evict_dirty_values(struct pager *p)
+sdb_status sdb__dirty_extents_trim(struct pager *p)
 {
     struct dirty_extents *dirty = &p->dirty_extents;
     sdb_status status = SDB_OK;
@@ -371,7 +373,7 @@ static sdb_status unlock_and_evict(struct pager *p, sdb_status status, const str
 
     (void)pthread_mutex_unlock(&p->dirty_extents.lock);
     if (status != SDB_OK || !is_over_budget) return status;
-    status = evict_dirty_values(p);
+    status = sdb__dirty_extents_trim(p);
     if (status != SDB_OK) sdb__pager_extent_discard(p, extent);
     return status;
 }

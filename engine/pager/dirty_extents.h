@@ -56,6 +56,8 @@ uint64_t sdb__pager_redo_bytes(const struct pager *p);
 
 void sdb__dirty_extents_init(struct dirty_extents *dirty);
 void sdb__dirty_extents_done(struct pager *p);
+/* Writes and frees the oldest values until the rest fit their part of the budget. */
+SDB_MUST_USE sdb_status sdb__dirty_extents_trim(struct pager *p);
 
 /* The three steps of a checkpoint. The second writes the dirty extents that the cut names. */
 void sdb__dirty_extents_cut(struct pager *p);

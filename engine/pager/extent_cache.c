@@ -276,6 +276,7 @@ sdb_status sdb__extent_cache_load(struct pager *p, uint64_t id, const struct ext
         sdb__mem_free(p->allocator, entry);
         return status;
     }
+    if (id != PAGE_NONE && !sdb__pager_extents_are_uncached()) pool_report_pressure(p, size);
     if (id != PAGE_NONE && is_admitted(p, entry)) add_entry(p, extent, entry);
     *out_entry = entry;
     return SDB_OK;

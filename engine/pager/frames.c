@@ -157,6 +157,7 @@ static bool map_frames(struct pager *p, uint32_t first)
               : !map_first(&spare_frames, &p->frame_maps[chunk], bytes, tables))
         return false;
     memory = p->frame_maps[chunk].memory;
+    p->frame_address_bytes += bytes;
     head = round_up((uintptr_t)memory + head, alignment) - (uintptr_t)memory;
     if (huge) (void)sdb__os_advise(memory + head, page_bytes, OS_ADVISE_HUGE_PAGES);
     p->at.pages[chunk] = (uintptr_t)memory + head - (uintptr_t)first * p->at.page_size;
@@ -197,8 +198,10 @@ sdb_status sdb__pool_extend_locked(struct pager *p)
     return SDB_OK;
 }
 
-static void set_budget(struct pager *p, uint64_t bytes)
+static void set_budget(struct pager *p)
 {
+    const uint64_t bytes = p->wanted_bytes < p->share_bytes ? p->wanted_bytes : p->share_bytes;
+
     p->budget_bytes = bytes;
     atomic_store(&p->extents.entry_bytes_max, bytes / 4);
 }
@@ -209,8 +212,11 @@ sdb_status sdb__pool_init(struct pager *p)
     const uint32_t most = frames_for(p, p->options.cache_most_bytes);
 
     p->frames_most = most > count ? most : count;
-    set_budget(p, p->options.cache_bytes);
-    p->frame_count = p->frame_limit = p->live = p->missed_count = count;
+    p->wanted_bytes = p->options.cache_bytes;
+    p->share_bytes = p->options.on_pressure ? 0 : UINT64_MAX;
+    set_budget(p);
+    p->frame_count = p->missed_count = count;
+    p->frame_limit = p->live = frames_for(p, p->budget_bytes);
     return sdb__pool_extend_locked(p);
 }
 
@@ -246,21 +252,49 @@ void sdb__pool_discard_frames(struct pager *p, uint32_t first, uint32_t count)
     }
 }
 
+/* Sets one of the two limits of the budget. */
+static void set_size(struct pager *p, uint64_t *limit, uint64_t bytes)
+{
+    const uint64_t extent_bytes = p->extents.bytes;
+
+    (void)pthread_mutex_lock(&p->pool_lock);
+    *limit = bytes;
+    if (frames_for(p, p->wanted_bytes) > p->frame_count)
+        p->frame_count = frames_for(p, p->wanted_bytes);
+    set_budget(p);
+    sdb__pool_fit_locked(p);
+    (void)pthread_mutex_unlock(&p->pool_lock);
+    /* Unlike frames, cached extents are on the heap, which keeps what is freed. */
+    if (p->extents.bytes < extent_bytes) sdb__mem_trim(p->allocator);
+}
+
 void sdb__pager_resize(struct pager *p, uint64_t cache_bytes)
 {
     const struct pager_options *o = &p->options;
     const uint64_t most = o->cache_most_bytes > o->cache_bytes ? o->cache_most_bytes
                                                                : o->cache_bytes;
-    const uint64_t bytes = cache_bytes < most ? cache_bytes : most;
-    const uint64_t extent_bytes = p->extents.bytes;
 
-    (void)pthread_mutex_lock(&p->pool_lock);
-    if (frames_for(p, bytes) > p->frame_count) p->frame_count = frames_for(p, bytes);
-    set_budget(p, bytes);
-    sdb__pool_fit_locked(p);
-    (void)pthread_mutex_unlock(&p->pool_lock);
-    /* Unlike frames, cached extents are on the heap, which keeps what is freed. */
-    if (p->extents.bytes < extent_bytes) sdb__mem_trim(p->allocator);
+    set_size(p, &p->wanted_bytes, cache_bytes < most ? cache_bytes : most);
+}
+
+void sdb__pager_set_share(struct pager *p, uint64_t bytes)
+{
+    const bool shrinks = bytes < p->budget_bytes;
+
+    assert(p->options.on_pressure);
+    set_size(p, &p->share_bytes, bytes);
+    if (shrinks) ASIDE(sdb__dirty_extents_trim(p)); /* the next commit reports a failure */
+}
+
+uint64_t sdb__pager_least_bytes(struct pager *p)
+{
+    return p->other_bytes + p->lent_bytes + frame_table_bytes(p) +
+           POOL_FRAMES_LEAST * frame_cost(p);
+}
+
+uint64_t sdb__pager_frame_address_bytes(struct pager *p)
+{
+    return p->frame_address_bytes;
 }
 
 /* ---- memory ahead of its use ---------------------------------------------------------------- */

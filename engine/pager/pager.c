@@ -137,6 +137,7 @@ sdb_status sdb__pager_open_kept(struct pager *parent, const char *name, uint64_t
     options.readonly = true;
     options.cache_bytes = cache_bytes;
     options.cache_most_bytes = 0;
+    options.on_pressure = NULL;
     options.dictionaries = dictionaries;
     options.packing = NULL;
     TRY(sdb__kept_use(parent, name, &kept));

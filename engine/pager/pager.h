@@ -410,11 +410,12 @@ uint64_t sdb__pager_now_ms(void);
 void sdb__pager_resize(struct pager *pager, uint64_t cache_bytes);
 /* A second limit on that budget, for a pager with on_pressure. It is 0 at first. */
 void sdb__pager_set_share(struct pager *pager, uint64_t bytes);
+enum { PAGER_FRAMES_MIN = 64 };
 /* The memory that remains however small the budget is. */
 uint64_t sdb__pager_least_bytes(struct pager *pager);
 /* The address space of the frames, which a smaller budget does not give back. */
 uint64_t sdb__pager_frame_address_bytes(struct pager *pager);
-/* Frees the buffers and I/O queues that are kept for reuse. */
+/* Frees the buffers for compression and encryption that are kept for reuse. */
 void sdb__pager_free_spares(struct pager *pager);
 /* Returns as much of the cache's memory as that would, but keeps the budget. */
 void sdb__pager_release_memory(struct pager *pager);

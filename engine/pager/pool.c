@@ -53,6 +53,17 @@ void sdb__pool_queue_put(struct pager *p, struct io_queue *queue)
     if (status != SDB_OK) sdb__io_queue_free(queue);
 }
 
+void sdb__pager_free_spares(struct pager *p)
+{
+    struct pack_rooms rooms;
+
+    (void)pthread_mutex_lock(&p->queue_lock);
+    rooms = p->rooms;
+    p->rooms = (struct pack_rooms){NULL};
+    (void)pthread_mutex_unlock(&p->queue_lock);
+    sdb__pack_rooms_done(&rooms);
+}
+
 struct pack_room *sdb__pool_room_get(struct pager *p)
 {
     struct pack_room *room;
@@ -483,6 +494,12 @@ sdb_status sdb__pool_try_frame(struct pager *p, uint64_t id, bool *out_taken, ui
     (void)pthread_mutex_lock(&p->pool_lock);
     sdb__pool_fit_locked(p);
     if (!p->free_count) add_unused(p);
+    if (p->options.on_pressure && frames_free(p) <= POOL_BATCH) {
+        (void)pthread_mutex_unlock(&p->pool_lock);
+        pool_report_pressure(p, p->at.page_size);
+        (void)pthread_mutex_lock(&p->pool_lock);
+        if (!p->free_count) add_unused(p);
+    }
     if (!p->free_count) status = evict_locked(p);
     *out_taken = take_free(p, id, out_frame);
     (void)pthread_mutex_unlock(&p->pool_lock);

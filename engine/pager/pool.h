@@ -27,7 +27,7 @@
 #include "engine/pager/partial_map.h"
 #include "engine/pager/stored.h"
 
-enum { POOL_BATCH = 32, POOL_SHARDS = 16, POOL_FRAMES_LEAST = 64 };
+enum { POOL_BATCH = 32, POOL_SHARDS = 16, POOL_FRAMES_LEAST = PAGER_FRAMES_MIN };
 enum { HUGE_PAGE = 2 * 1024 * 1024, HUGE_CACHE_MIN = 8 * HUGE_PAGE, HUGE_PAGES_AHEAD = 4 };
 
 struct frame {
@@ -81,6 +81,7 @@ struct pager {
     uintptr_t descriptors[CHUNKS]; /* the chunk table of the frames' struct frame */
     struct mapping frame_maps[CHUNKS], word_maps[CHUNKS];
     _Atomic uint32_t frame_count; /* that the largest budget could pay for; most may not exist */
+    _Atomic uint64_t frame_address_bytes; /* of frame_maps */
     uint32_t frames_most;    /* that frame_count may grow to */
     uint32_t missed_count;
     _Atomic bool is_full;    /* no more frames are free than an eviction leaves */
@@ -101,7 +102,7 @@ struct pager {
     _Atomic uint64_t budget_bytes; /* the lesser of the next two */
     uint64_t wanted_bytes;    /* options.cache_bytes, or what it has been resized to */
     uint64_t share_bytes;     /* sdb__pager_set_share, or UINT64_MAX */
-    uint64_t lent_bytes;      /* of the budget: sdb__pager_lend */
+    _Atomic uint64_t lent_bytes; /* of the budget: sdb__pager_lend */
     uint64_t extent_bytes;    /* of the budget: at least what `extents` holds */
     _Atomic uint64_t other_bytes; /* memory beside frames that counts as cache; under map_lock */
     struct policy *policy;  /* of the frames that are not free */
@@ -188,6 +189,12 @@ static inline uint32_t frames_free(const struct pager *p)
     return p->free_count + frames_unused(p, p->frame_limit);
 }
 
+/* Calls options.on_pressure, if there is one. */
+static inline void pool_report_pressure(const struct pager *p, uint64_t bytes)
+{
+    if (p->options.on_pressure) p->options.on_pressure(p->options.packing_context, bytes);
+}
+
 /* Counts a page that was not found in memory. */
 void sdb__pool_count_miss(struct pager *p);
 
@@ -205,6 +212,12 @@ static inline uint64_t frame_cost(const struct pager *p)
 {
     return p->at.page_size + sizeof(struct frame) + sizeof *p->free_frames + sizeof *p->missed +
            sdb__policy_cost(p->options.cache_policy);
+}
+
+/* What is kept about the frames that have been used. It stays when they are retired. */
+static inline uint64_t frame_table_bytes(const struct pager *p)
+{
+    return p->frames_used * (frame_cost(p) - p->at.page_size);
 }
 
 /* Frames that the budget could pay for if nothing else used it. */

@@ -10,10 +10,12 @@
 #define DECLARE_SERVICE(name) extern const struct service sdb__service_##name;
 #define LIST_SERVICE(name) &sdb__service_##name,
 
+DECLARE_SERVICE(engine_log)
 SERVICE_FEATURES(DECLARE_SERVICE)
 
 /* Services start in this order and stop in reverse. Routes are matched in this order too. */
-const struct service *const sdb__services[] = {SERVICE_FEATURES(LIST_SERVICE) NULL};
+const struct service *const sdb__services[] = {LIST_SERVICE(engine_log)
+                                                   SERVICE_FEATURES(LIST_SERVICE) NULL};
 
 sdb_status sdb_server_config_new(sdb_server_config **out_config)
 {

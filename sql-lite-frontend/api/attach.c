@@ -112,6 +112,7 @@ static sdb_status open_database(const struct sdb_sql *sql, const char *path,
                     (sdb__db_options(sql->databases[DATABASE_MAIN].db)->flags &
                      (SDB_OPEN_SHARED | SDB_OPEN_TAKE_TURNS | SDB_OPEN_LAZY));
     options.backend = sdb__db_options(sql->databases[DATABASE_MAIN].db)->backend;
+    options.memory_budget = sdb__db_options(sql->databases[DATABASE_MAIN].db)->memory_budget;
     options.encryption_key = key;
     opened = sdb_open(path, &options, out);
     if (opened != SDB_WRONG_KEY || !key || clause || sdb_file_is_encrypted(path)) return opened;

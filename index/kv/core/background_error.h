@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* background_error.h: reports failed background work to the callback of sdb/monitor.h. */
+/* background_error.h: reports failed background work to a handle's listeners. */
 #ifndef SDB_INDEX_KV_CORE_BACKGROUND_ERROR_H
 #define SDB_INDEX_KV_CORE_BACKGROUND_ERROR_H
 

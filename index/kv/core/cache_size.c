@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/model_caches.h"
+#include "index/kv/core/shared_budget.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 
@@ -29,8 +30,9 @@ void sdb__cache_requests_done(sdb_db *db)
 
 uint64_t sdb__cache_bytes(const sdb_db *db)
 {
-    const uint64_t bytes = atomic_load_explicit(&db->cache_requests.bytes, memory_order_relaxed);
+    uint64_t bytes = atomic_load_explicit(&db->cache_requests.bytes, memory_order_relaxed);
 
+    if (db->budget_member && sdb__budget_share(db) < bytes) bytes = sdb__budget_share(db);
     return bytes < db->options.cache_bytes ? bytes : db->options.cache_bytes;
 }
 

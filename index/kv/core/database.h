@@ -36,10 +36,12 @@
 #include "index/kv/core/keyspace.h"
 #include "index/kv/core/versions.h"
 #include "index/kv/core/kv_worker.h"
+#include "index/kv/core/listeners.h"
 #include "index/kv/core/log_shipper.h"
 #include "index/kv/core/maintenance.h"
 #include "index/kv/core/priority.h"
 #include "index/kv/core/turns.h"
+#include "index/kv/core/txn_pool_state.h"
 #include "index/kv/writeset/writeset.h"
 #include "wal/wal.h"
 
@@ -120,19 +122,6 @@ struct reaping {
     uint64_t next;       /* the earliest expiry that was met and is still to come */
     uint64_t begun_ns;
     uint64_t next_step_ns; /* if there is no thread: when a commit takes the next step */
-};
-
-/* Ended transactions (txn_pool.h). Under snapshot_lock. */
-enum { IDLE_TXNS_MAX = 32, RESERVED_TXN_LISTS = 64 };
-struct txn_pool {
-    size_t idle_count;
-    struct idle_txn {
-        uintptr_t thread; /* that has ended it */
-        struct sdb_txn *txn;
-    } idle[IDLE_TXNS_MAX]; /* oldest first */
-    uint64_t evictions;    /* from `idle` */
-    /* Older ones, without their buffers: each thread's newest, by its hash, and all others. */
-    struct sdb_txn *reserved[RESERVED_TXN_LISTS], *spare;
 };
 
 /* What an earlier handle left behind, as found by sdb_open. */
@@ -298,6 +287,7 @@ struct sdb_db {
     _Atomic bool closing;       /* merges end */
     _Atomic uint64_t lsm_debt_ns, merge_waits; /* commits wait for merges */
 
+    struct listeners listeners;
     struct maintenance maintenance;
     struct turns turns;
     sdb_workers *_Atomic scanners; /* scan_threads - 1 of them; NULL: not needed yet */

@@ -5,6 +5,7 @@
 #include "engine/base/status.h"
 #include "engine/sync/cache_limit.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/shared_budget.h"
 
 static sdb_cache *_Atomic *model_cache_slot(sdb_db *db, enum model_cache which)
 {
@@ -16,6 +17,7 @@ static uint64_t model_cache_bytes(const sdb_db *db, enum model_cache which)
     const uint64_t total = sdb__cache_bytes(db);
     const uint64_t bytes = which == MODEL_CACHE_SEGMENTS ? total / 4 * 3 : total / 8;
 
+    if (db->budget_member) return bytes / 2; /* they are part of its share */
     return bytes < CACHE_BYTES_LEAST ? CACHE_BYTES_LEAST : bytes;
 }
 
@@ -53,7 +55,17 @@ sdb_status sdb__model_caches_open(sdb_db *db, enum model_cache which, sdb_cache 
     else
         sdb_cache_free(created);
     fit_model_cache(db, which); /* a concurrent resize may not have seen it */
+    sdb__budget_apply(db);
     return SDB_OK;
+}
+
+uint64_t sdb__model_caches_bytes(sdb_db *db)
+{
+    uint64_t bytes = 0;
+
+    for (enum model_cache which = 0; which < MODEL_CACHES; which++)
+        if (atomic_load(model_cache_slot(db, which))) bytes += model_cache_bytes(db, which);
+    return bytes;
 }
 
 void sdb__model_caches_resize(sdb_db *db)

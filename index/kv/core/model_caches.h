@@ -14,6 +14,8 @@ enum model_cache { MODEL_CACHE_DECODED, MODEL_CACHE_SEGMENTS, MODEL_CACHES };
 /* Creates the cache at its first use. It lasts until sdb_close. */
 SDB_MUST_USE sdb_status sdb__model_caches_open(sdb_db *db, enum model_cache which,
                                                sdb_cache **out_cache);
+/* The sum of the limits of those that exist. */
+uint64_t sdb__model_caches_bytes(sdb_db *db);
 /* Call it after sdb__cache_bytes has changed. */
 void sdb__model_caches_resize(sdb_db *db);
 /* Evicts all values that are not pinned. */

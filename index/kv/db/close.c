@@ -7,6 +7,7 @@
 #include "engine/remote/rados/rados_io.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/log_archive.h"
+#include "index/kv/core/shared_budget.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/recovery/shared_log.h"
@@ -76,6 +77,7 @@ sdb_status sdb__db_finish(sdb_db *db)
     sdb_status status;
 
     sdb__workers_stop(db);
+    sdb__budget_begin_close(db);
     status = close_cleanly(db);
     /* A step before the last checkpoint may have failed, and no log has these commits. */
     if (status != SDB_OK && db->is_unlogged && !MUTANT(failed_close_drops_unlogged))

@@ -37,6 +37,7 @@
 #include "index/kv/core/log_folder.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/range_lock.h"
+#include "index/kv/core/shared_budget.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/recovery/db_history.h"
 #include "index/kv/core/replace_lock.h"
@@ -71,6 +72,7 @@ static void init_locks(sdb_db *db)
     (void)pthread_mutex_init(&db->dead_lock, NULL);
     (void)pthread_mutex_init(&db->stream_lock, NULL);
     (void)pthread_mutex_init(&db->turns.mutex, NULL);
+    (void)pthread_mutex_init(&db->listeners.lock, NULL);
     (void)pthread_cond_init(&db->snapshot_cond, NULL);
     sdb__worker_init(&db->checkpointer);
     sdb__worker_init(&db->keeper);
@@ -90,6 +92,7 @@ static void done_locks(sdb_db *db)
     sdb__worker_done(&db->keeper);
     sdb__worker_done(&db->checkpointer);
     (void)pthread_cond_destroy(&db->snapshot_cond);
+    (void)pthread_mutex_destroy(&db->listeners.lock);
     (void)pthread_mutex_destroy(&db->stream_lock);
     (void)pthread_mutex_destroy(&db->turns.mutex);
     (void)pthread_mutex_destroy(&db->dead_lock);
@@ -136,6 +139,7 @@ sdb_status sdb__db_new(const char *path, const sdb_options *options, sdb_db **ou
     db->options = *options;
     db->options.allocator = db->allocator;
     db->readonly = (options->flags & SDB_OPEN_READONLY) != 0;
+    sdb__budget_retain(options->memory_budget);
     init_locks(db);
     sdb__dictionaries_init(&db->dictionaries, db->allocator);
     sdb__versions_init(&db->versions, db->allocator, NULL);
@@ -161,6 +165,7 @@ void sdb__db_free(sdb_db *db)
     sdb__workers_stop(db);
     sdb__share_stop(db);
     sdb__replication_free(db);
+    sdb__budget_leave(db);
     sdb__maintenance_done(&db->maintenance);
     sdb_workers_free(db->mergers);
     sdb_workers_free(db->scanners);
@@ -177,7 +182,7 @@ void sdb__db_free(sdb_db *db)
     sdb__pager_close(db->pager);
     sdb__dicts_done(db);
     sdb__share_done(db);
-    sdb__handle_states_free(db); /* a guest's engine may report to its callback until here */
+    sdb__handle_states_free(db);
     sdb__range_lock_free(db->name_lock);
     if (!parent) sdb__io_close(db->file);
     if (db->owns_io) sdb__io_free(db->io);
@@ -187,6 +192,7 @@ void sdb__db_free(sdb_db *db)
     sdb__mem_free(db->allocator, db->wal_folder);
     sdb__mem_free(db->allocator, db->real_path);
     sdb__mem_free(db->allocator, db->path);
+    sdb_memory_budget_free(db->options.memory_budget);
     done_locks(db);
     sdb__mem_free(&allocator, db);
     if (parent) sdb__named_closed(parent);
@@ -209,6 +215,7 @@ struct pager_options sdb__db_pager_options(sdb_db *db)
     return (struct pager_options){.io = db->io, .file = db->file, .allocator = db->allocator,
                                   .cache_bytes = db->options.cache_bytes,
                                   .cache_most_bytes = db->options.cache_most_bytes,
+                                  .on_pressure = db->budget_member ? sdb__budget_on_pressure : NULL,
                                   .cache_policy = db->options.cache_policy,
                                   .readonly = db->readonly, .verify = sdb__node_verify,
                                   .packing = sdb__packing_of_page, .packing_context = db,
@@ -440,6 +447,7 @@ static sdb_status open_file(sdb_db *db, bool in_memory)
     TRY((flags & SDB_OPEN_SHARED) && !(flags & SDB_OPEN_NO_LOCKS) ? sdb__share_join(db)
                                                                   : sdb__db_lock_file(db));
     if (db->guest) return SDB_OK;
+    if (!db->is_memory) TRY(sdb__budget_join(db));
     TRY(sdb__io_size(db->file, &bytes));
     TRY(sdb__birth_judge(db->io, db->allocator, db->real_path, db->file, &birth));
     if ((bytes == 0 || birth != BIRTH_DONE) && sdb__share_is_lazy_reader(db)) return SDB_END;
@@ -487,6 +495,7 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
         return status;
     }
     sdb__mmap_follow(db, db);
+    sdb__budget_ready(db);
     sdb__share_ready(db);
     *out_db = db;
     return SDB_OK;

@@ -12,6 +12,7 @@
 #include "engine/platform/os.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
+#include "index/kv/core/shared_budget.h"
 
 static const uint64_t megabyte = UINT64_C(1) << 20;
 
@@ -42,6 +43,19 @@ static uint64_t within_memory(uint64_t bytes, uint64_t limit)
 
     if (half > limit / 2) half = limit / 2;
     return bytes < half ? bytes : half;
+}
+
+/* Each of many databases may have a transaction, old versions, memtables and a log at once. */
+static void fit_budget(sdb_options *o)
+{
+    const uint64_t bytes = sdb__budget_bytes(o->memory_budget);
+
+    if (!o->cache_bytes) o->cache_bytes = bytes;
+    if (!o->version_bytes) o->version_bytes = sdb__memory_share(bytes, 1024 * megabyte, 4);
+    if (!o->txn_memory_bytes) o->txn_memory_bytes = sdb__memory_share(bytes, 64 * megabyte, 16);
+    if (!o->checkpoint_bytes) o->checkpoint_bytes = sdb__memory_share(bytes, 256 * megabyte, 16);
+    if (!o->lsm_memory_bytes)
+        o->lsm_memory_bytes = sdb__memory_share(bytes, default_lsm_memory(o->cache_bytes), 64);
 }
 
 /* Fills in the defaults that depend on the machine. */
@@ -83,6 +97,7 @@ sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
     }
     o.size = sizeof o;
     if (!o.page_size) o.page_size = 8192;
+    if (o.memory_budget) fit_budget(&o);
     fit_machine(&o);
     if (!o.checkpoint_bytes) o.checkpoint_bytes = 256 * megabyte;
     if (!o.log_limit_bytes) o.log_limit_bytes = default_log_limit(o.checkpoint_bytes);

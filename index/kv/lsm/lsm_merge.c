@@ -19,6 +19,7 @@
 #include <sdb/sync.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/mapped_read.h"
@@ -410,10 +411,21 @@ static void end_merge(struct lsm_merge *m)
     sdb__lsm_cuts_done(m);
 }
 
+static APART void report_merge(const struct lsm_merge *m, uint64_t start_ns, uint64_t bytes)
+{
+    const sdb_keyspace *keyspace = m->lsm->keyspace;
+    const sdb_activity merge = {.kind = m->is_fresh ? SDB_ACTIVITY_FLUSH : SDB_ACTIVITY_COMPACTION,
+                                .keyspace = sdb_keyspace_name(keyspace),
+                                .duration_ns = sdb__clock_now_ns() - start_ns, .bytes = bytes};
+
+    sdb__listeners_notify(keyspace->db, merge);
+}
+
 sdb_status sdb__lsm_merge(struct lsm_merge *m)
 {
     struct lsm *lsm = m->lsm;
     sdb_db *db = lsm->keyspace->db;
+    const uint64_t start_ns = sdb__clock_now_ns();
     uint64_t bytes = 0;
     sdb_status status = merge_slice(m);
 
@@ -427,5 +439,6 @@ sdb_status sdb__lsm_merge(struct lsm_merge *m)
     atomic_fetch_add(&db->merged_since, bytes);
     if (status == SDB_OK) atomic_fetch_add(&lsm->merges, 1);
     atomic_store(&db->has_merged, true);
+    if (status == SDB_OK) report_merge(m, start_ns, bytes);
     return status == LSM_STOPPED && m->is_void ? SDB_NOMEM : status;
 }

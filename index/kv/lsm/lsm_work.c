@@ -283,7 +283,10 @@ void sdb__lsm_slow_down(sdb_db *db)
         atomic_fetch_add_explicit(&full->lsm->held_up_ns, now - before, memory_order_relaxed);
         sdb__keyspace_release(full);
     }
-    if (now != start) atomic_fetch_add(&db->merge_waits, 1);
+    if (now == start) return;
+    atomic_fetch_add(&db->merge_waits, 1);
+    sdb__listeners_notify(db, (sdb_activity){.kind = SDB_ACTIVITY_COMPACTION_STALL,
+                                             .duration_ns = now - start});
 }
 
 void sdb__lsm_ask(sdb_db *db)

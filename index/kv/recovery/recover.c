@@ -381,6 +381,12 @@ sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
     TRY(sdb__db_checkpoint(db, true));
     sdb__streams_retain(db, db->old_log.folder, log_id);
     if (!db->recovers_in_memory) TRY(sdb__wal_remove(db->io, db->old_log.folder));
-    db->recovery_ms = (sdb__clock_now_ns() - begun) / 1000000;
+    const sdb_activity recovery = {.kind = SDB_ACTIVITY_RECOVERY,
+                                   .duration_ns = sdb__clock_now_ns() - begun,
+                                   .bytes = what.end_lsn - what.from_lsn,
+                                   .commits = db->recovered_commits};
+
+    db->recovery_ms = recovery.duration_ns / 1000000;
+    sdb__listeners_notify(db, recovery);
     return SDB_OK;
 }

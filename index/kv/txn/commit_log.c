@@ -25,6 +25,7 @@ static sdb_status begin_log_locked(sdb_db *db)
                                   .segment_bytes = db->options.log_limit_bytes / 4,
                                   .archive = db->shipper ? NULL : db->archive,
                                   .previous = db->history,
+                                  .saves_memory = db->budget_member != NULL,
                                   .packed = db->options.log_compression == SDB_COMPRESSION_LZ4};
     struct wal *wal;
     sdb_status status;

@@ -148,9 +148,9 @@ static sdb_status drain_change_buffer(sdb_db *db)
     return status;
 }
 
-/* Cuts, writes and finishes. Under checkpoint_lock. */
+/* Cuts, writes and finishes. Under checkpoint_lock. *out_is_stored is set if it was written. */
 static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const char *name,
-                                 bool *out_log_was_optional)
+                                 bool *out_log_was_optional, bool *out_is_stored)
 {
     struct superblock state;
     bool last = kind == CHECKPOINT_LAST, named = name != NULL, is_needed, has_readers;
@@ -202,6 +202,7 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
         (void)pthread_mutex_unlock(&db->commit_lock);
         return status;
     }
+    *out_is_stored = true;
     atomic_store(&db->checkpoint_lsn, state.lsn);
     if (last && wal) db->lsn = state.lsn;
     if (wal && !last) status = give_up_log(db, kind);
@@ -219,7 +220,8 @@ sdb_status sdb__db_checkpoint(sdb_db *db, bool last)
 static sdb_status checkpoint_as_owner(sdb_db *db, enum checkpoint_kind kind, const char *name)
 {
     uint64_t begun = sdb__clock_now_ns();
-    bool log_was_optional = false;
+    const uint64_t dirty_bytes = sdb__pager_dirty_bytes(db->pager);
+    bool log_was_optional = false, is_stored = false;
     sdb_status status;
 
     if (db_is_deferred(db)) { /* the overlay has a checkpoint that a backup or a check can read */
@@ -229,9 +231,9 @@ static sdb_status checkpoint_as_owner(sdb_db *db, enum checkpoint_kind kind, con
     TRY(sdb__db_check_file(db));
     TRY(sdb__keyspaces_tidy(db));
     (void)pthread_mutex_lock(&db->checkpoint_lock);
-    status = run_checkpoint(db, kind, name, &log_was_optional);
+    status = run_checkpoint(db, kind, name, &log_was_optional, &is_stored);
     if (status == SDB_FULL && sdb__disk_reserve_spend(db, kind == CHECKPOINT_LAST))
-        status = run_checkpoint(db, kind, name, &(bool){false});
+        status = run_checkpoint(db, kind, name, &(bool){false}, &is_stored);
     else if (status == SDB_OK && kind != CHECKPOINT_LAST)
         sdb__disk_reserve_adjust(db);
     if (status == SDB_OK || (status == SDB_FULL && (db->disk_reserve || db->is_unlogged)))
@@ -241,6 +243,10 @@ static sdb_status checkpoint_as_owner(sdb_db *db, enum checkpoint_kind kind, con
     else if (log_was_optional)
         ASIDE(mark_log_optional(db)); /* after a failure, a copy is refused, which is safe */
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    if (is_stored)
+        sdb__listeners_notify(db, (sdb_activity){.kind = SDB_ACTIVITY_CHECKPOINT,
+                                                 .duration_ns = sdb__clock_now_ns() - begun,
+                                                 .bytes = dirty_bytes});
     if (status != SDB_OK) return status;
     atomic_fetch_add(&db->checkpoints, 1);
     atomic_store(&db->last_checkpoint_ms, (sdb__clock_now_ns() - begun) / 1000000);
@@ -451,13 +457,11 @@ sdb_status sdb__db_admit_on_full_disk(sdb_db *db, const struct write_set *writes
     return status == SDB_FULL ? FAIL(SDB_FULL, "%s", why) : sdb__db_alive(db);
 }
 
-sdb_status sdb__db_wait_for_log(sdb_db *db)
+static sdb_status wait_below_log_budget(sdb_db *db)
 {
     char why[WORKER_WHY];
     sdb_status status;
 
-    if (!atomic_load_explicit(&db->log_full, memory_order_relaxed)) return SDB_OK;
-    if (log_bytes(db) >= atomic_load(&db->log_budget)) atomic_fetch_add(&db->log_waits, 1);
     for (bool is_first = true; log_bytes(db) >= atomic_load(&db->log_budget); is_first = false) {
         TRY(sdb__db_alive(db));
         status = make_room(db, why);
@@ -472,6 +476,20 @@ sdb_status sdb__db_wait_for_log(sdb_db *db)
     }
     atomic_store_explicit(&db->log_full, false, memory_order_relaxed);
     return SDB_OK;
+}
+
+sdb_status sdb__db_wait_for_log(sdb_db *db)
+{
+    if (!atomic_load_explicit(&db->log_full, memory_order_relaxed)) return SDB_OK;
+    if (log_bytes(db) < atomic_load(&db->log_budget)) return wait_below_log_budget(db);
+    const uint64_t start_ns = sdb__clock_now_ns();
+
+    atomic_fetch_add(&db->log_waits, 1);
+    const sdb_status status = wait_below_log_budget(db);
+
+    sdb__listeners_notify(db, (sdb_activity){.kind = SDB_ACTIVITY_LOG_STALL,
+                                             .duration_ns = sdb__clock_now_ns() - start_ns});
+    return status;
 }
 
 static sdb_status checkpoint_in_background(sdb_db *db)

@@ -2,6 +2,8 @@
 /* test_server.c: durability, shutdown, lack of memory and settings; and the other files' cases. */
 #include <unistd.h>
 
+#include "engine/base/status.h"
+#include "index/kv/core/background_error.h"
 #include "services/core/settings.h"
 #include "tests/services/server/server_fixture.h"
 
@@ -78,6 +80,22 @@ START_TEST(every_kind_of_write_is_on_disk_before_its_reply)
                       writes[i][0], writes[i][1]);
         before = surviving;
     }
+    server_finish();
+    sdb__io_free(disk);
+}
+END_TEST
+
+START_TEST(the_log_has_the_engines_work)
+{
+    start_on_disk("log.level = debug");
+    kv_put_text(kv_make(served.db, "a b", SDB_ENGINE_LSM), "k", "value");
+    OK(sdb_compact(kv_keyspace(served.db, "a b"), 0, NULL, NULL));
+    OK(sdb_checkpoint(served.db));
+    (void)sdb__background_result(served.db, SDB_BACKGROUND_EXPIRY, FAIL(SDB_FULL, "no room"));
+    WAIT_UNTIL(strstr(server_log(), "level=error message=\"background error\" job=expiry fatal=no "
+                                    "error=\"no room\""));
+    ck_assert_ptr_nonnull(strstr(server_log(), "message=checkpoint duration_ms="));
+    ck_assert_ptr_nonnull(strstr(server_log(), " keyspace=\"a b\""));
     server_finish();
     sdb__io_free(disk);
 }
@@ -296,6 +314,7 @@ int main(void)
 
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, every_kind_of_write_is_on_disk_before_its_reply);
+    tcase_add_test(tcase, the_log_has_the_engines_work);
     tcase_add_test(tcase, concurrent_writes_share_a_sync);
     tcase_add_test(tcase, an_idempotency_key_returns_the_first_reply);
     tcase_add_test(tcase, everysec_replies_first_and_syncs_later);

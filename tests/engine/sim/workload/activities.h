@@ -13,6 +13,7 @@ extern const struct activity sql_writers, sql_readers, schema_changers, sql_cont
 extern const struct activity attached_writers, sql_view_writers, secret_erasers, blob_users;
 extern const struct activity slow_committers, long_retriers, lease_holders, name_racers;
 extern const struct activity wait_cancellers, queue_watchers, value_borrowers;
+extern const struct activity memory_rivals;
 
 /* Whether the seed turns secure delete on, which rules out compression dictionaries. */
 bool erases_secrets(void);

@@ -17,6 +17,7 @@ const struct activity *const activities[] = {
     &range_writers,  &snapshot_readers, &point_readers,      &change_streams,
     &list_appenders, &quota_keepers,    &keyspace_replacers, &administrators,
     &keyspace_swappers, &format_users,
+    &memory_rivals,
     &http_clients,   &number_takers,    &register_users,
     &sql_writers,    &sql_readers,      &schema_changers,    &sql_contenders,
     &attached_writers, &sql_view_writers, &secret_erasers, &blob_users,

@@ -3,6 +3,7 @@
 #include "tests/engine/sim/workload/world.h"
 
 #include <sdb/encryption.h>
+#include <sdb/memory_budget.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -14,6 +15,17 @@ enum { KIB = 1024 };
 
 struct world *world;
 static sdb_encryption_key *secret;
+static sdb_memory_budget *budget;
+
+static uint32_t chosen_page_size(void)
+{
+    return 4096u << (sim_knob_scale("page_size", 1, 5) - 1);
+}
+
+bool shares_memory(void)
+{
+    return sim_flag("memory_budget", 25);
+}
 
 void world_enter(struct world *shared)
 {
@@ -23,6 +35,10 @@ void world_enter(struct world *shared)
     sdb__invariant_set_handler(sim_fail_invariant);
     if (world->is_encrypted)
         REQUIRE(sdb_encryption_key_from_bytes(key, SDB_RAW_KEY_BYTES, &secret));
+    /* It has room for all handles that a process may have at once. */
+    if (shares_memory())
+        REQUIRE(sdb_memory_budget_new(UINT64_C(32) * (512 * KIB + 64 * chosen_page_size()),
+                                      &budget));
 }
 
 bool has_old_releases(void)
@@ -44,6 +60,8 @@ void world_leave(void)
 {
     sdb_encryption_key_free(secret);
     secret = NULL;
+    sdb_memory_budget_free(budget);
+    budget = NULL;
 }
 
 void *sim_workload_main(void *unused)
@@ -214,7 +232,7 @@ sdb_options world_options(unsigned flags)
 
     options.flags = flags | (sim_flag("no_threads", 12) ? SDB_OPEN_NO_THREADS : 0);
     if (sim_flag("replicate_appends", 60)) options.flags |= SDB_OPEN_REPLICATE_APPENDS;
-    options.page_size = 4096u << (sim_knob_scale("page_size", 1, 5) - 1);
+    options.page_size = chosen_page_size();
     options.cache_bytes =
         kib_knob("cache_kib", 1024, 2047) * (sim_flag("large_cache", 15) ? 16 : 1);
     options.checkpoint_bytes = kib_knob("checkpoint_kib", 8, 4096);
@@ -231,6 +249,7 @@ sdb_options world_options(unsigned flags)
         options.mmap_bytes =
             sim_flag("partly_mapped", 20) ? kib_knob("mmap_kib", 16, 4096) : UINT64_MAX;
     options.encryption_key = secret;
+    options.memory_budget = budget;
     return options;
 }
 

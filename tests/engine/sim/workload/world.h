@@ -121,6 +121,8 @@ void world_enter(struct world *shared);
 /* Whether members start with an older format level, and are upgraded during the run. */
 bool has_old_releases(void);
 unsigned old_format_level(void);
+/* Whether the handles of each process have one memory budget. */
+bool shares_memory(void);
 /* Whether handles are opened with mmap_bytes. */
 bool maps_file(void);
 /* Whether the machines' clocks differ, and are set during the run. */

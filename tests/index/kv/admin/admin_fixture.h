@@ -25,6 +25,7 @@ void put_numbered(sdb_txn *txn, sdb_keyspace *keyspace, unsigned count, size_t v
 void expect_numbered(sdb_db *db, const char *name, unsigned count, size_t value_size);
 
 void add_keyspace_cases(TCase *cases);
+void add_listener_cases(TCase *cases);
 void add_monitor_cases(TCase *cases);
 void add_storage_cases(TCase *cases);
 

@@ -64,6 +64,7 @@ int main(void)
 
     tcase_set_timeout(cases, 120);
     add_keyspace_cases(cases);
+    add_listener_cases(cases);
     add_monitor_cases(cases);
     add_storage_cases(cases);
     suite_add_tcase(suite, cases);
