@@ -34,6 +34,12 @@ static const char import_details[] =
     "  sqlite    An SQLite database: tables, indexes, views and triggers. FILE is optional:\n"
     "            app.sqlite is then imported into a new app.sdb. Full-text and R*Tree\n"
     "            tables are included.\n"
+    "  mdb       The output of LMDB's mdb_dump, recognized by its header. Without KEYSPACE,\n"
+    "            each named database becomes a keyspace. DUPSORT entries become tuple keys.\n"
+    "  mdb-print The same, trusting backslashes, which mdb_dump -p escapes from 0.9.25 on.\n"
+    "  ldb       The output of RocksDB's ldb dump. Give both programs --hex.\n"
+    "  ldb-scan  The output of ldb scan, which has no trailer.\n"
+    "  hex       The output of sdb kv scan --hex.\n"
     "An import is atomic: a bad row is reported with its line, and nothing is imported.\n"
     "Existing keys are overwritten; among duplicate keys the last wins.\n"
     "--ttl counts from the start of writing, and overrides the keyspace's and a dump's TTLs.\n"
@@ -61,6 +67,9 @@ static const char export_details[] =
     "  sqlite    An SQLite database with all tables, indexes, views and triggers (also\n"
     "            --sqlite). ENGINE is omitted, and sdb's own types become INT or TEXT.\n"
     "            Indexes with USING are reported and skipped.\n"
+    "  mdb       Input for LMDB's mdb_load, in hex; mdb-print is its printable form. Without\n"
+    "            KEYSPACE, each keyspace becomes a named database.\n"
+    "  ldb       Input for RocksDB's ldb load. Give both programs --hex.\n"
     "An existing file is replaced only with --force.";
 static const char bench_details[] =
     "Creates a temporary database in DIR (default: the current directory). Measures sequential\n"
@@ -179,6 +188,16 @@ static const struct tool_option transfer_tool_options[] = {
      .commands = "standardize"},
     {"exact-blobs", NULL, "json, jsonl of a table: distinguish blobs from text",
      .commands = "export,shell:export"},
+    {"key-hex", NULL, "ldb: only the keys are in hex",
+     .commands = "import,export,shell:import,shell:export", .after = OPTION_FORMAT, .rank = 1},
+    {"value-hex", NULL, "ldb: only the values are in hex",
+     .commands = "import,export,shell:import,shell:export", .after = OPTION_FORMAT, .rank = 2},
+    {"key-order", "convert|bytewise", "mdb, ldb: keep the order of the keys, or their bytes",
+     .commands = "import,shell:import", .after = OPTION_FORMAT, .rank = 3},
+    {"mdb-flags", "[KEYSPACE=]FLAG,...", "mdb: database flags, such as dupsort", true,
+     .commands = "export,shell:export", .after = OPTION_FORMAT, .rank = 3},
+    {"mdb-named", NULL, "mdb: write KEYSPACE as a named database",
+     .commands = "export,shell:export", .after = OPTION_FORMAT, .rank = 4},
     {0},
 };
 

@@ -87,6 +87,8 @@ has()
         set -- /usr/share/cargo/registry
         can_embed_with cargo "$1"/rusqlite-* "$1"/bencher-* "$1"/doc-comment-* "$1"/tempfile-*
         ;;
+    lmdb) command -v mdb_load >/dev/null ;;
+    ldb) command -v ldb >/dev/null ;;
     sqlite) grep -q 'define HAVE_SQLITE_FILES 1' "$build/config.h" ;;
     esac
 }

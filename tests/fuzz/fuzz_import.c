@@ -4,11 +4,12 @@
  *
  * The first byte of the input says how the rest is read: mod 5 the format (csv, tsv, jsonl, lines,
  * dump); of what is left, bit 0 no header, bit 1 with --key k, bit 2 with --value v, bit 3
- * --separator ';'.
+ * --separator ';'. From 128 on, it selects a text dump instead: see text_dump_config_of.
  *
  * What must hold: every call gets on; keys and values are within their limits and readable; a
  * second reading after a rewind says the same; an object that was made of cells, or a line that was
- * taken as a document, is JSON; a dump that reads as whole is what the writer writes.
+ * taken as a document, is JSON; a dump that reads as whole is what the writer writes; an entry
+ * of a text dump reads the same after an export.
  */
 #include <fcntl.h>
 #include <stdio.h>
@@ -54,6 +55,64 @@ static struct rows_config config_of(uint8_t mode)
     if (bits & 4 && (config.key || config.format != FORMAT_JSONL))
         config.value = config.header ? "v" : "2";
     return config;
+}
+
+/* mod 5 the format; of what is left, bits 0 and 1 the hex options, and the rest the key order. */
+static struct rows_config text_dump_config_of(unsigned mode)
+{
+    static const enum rows_format formats[] = {FORMAT_MDB, FORMAT_MDB_PRINT, FORMAT_LDB,
+                                               FORMAT_LDB_SCAN, FORMAT_HEX};
+    const unsigned bits = mode / 5;
+
+    return (struct rows_config){.format = formats[mode % 5],
+                                .text = {.key_hex = bits & 1, .value_hex = bits & 2,
+                                         .has_keyspace = bits & 1,
+                                         .key_order = (enum key_order)(bits / 4 % 3)}};
+}
+
+static bool is_same(sdb_slice a, sdb_slice b)
+{
+    return a.size == b.size && (!a.size || memcmp(a.data, b.data, a.size) == 0);
+}
+
+/* Exports one entry in the form that it was read in, and imports it again. */
+static void check_round_trip(const struct rows *source, const struct row *row)
+{
+    const bool is_mdb = rows_format_is_mdb(source->config.format);
+    struct text_dump_writer writer = {.is_mdb = is_mdb, .is_print = source->text.is_print,
+                                      .key_hex = source->config.text.key_hex,
+                                      .value_hex = source->config.text.value_hex};
+    const struct rows_config config = {
+        .format = is_mdb ? FORMAT_MDB_PRINT : FORMAT_LDB,
+        .text = {writer.key_hex, writer.value_hex, true, true, KEY_ORDER_CONVERT}};
+    struct bytebuf text = {0};
+    struct rows rows;
+    struct row again;
+    char path[64];
+
+    /* The reader would take some keys at the start of a file for another file format. */
+    if (!is_mdb) bytebuf_add_text(&text, "\n");
+    text_dump_begin(&writer, &text, is_mdb ? "name" : NULL, source->text.flags);
+    if (!text_dump_add(&writer, &text, row->key, row->value)) {
+        enum rows_answer answer;
+        int fd;
+
+        text_dump_end(&writer, &text);
+        fd = file_of((const uint8_t *)text.data, text.size, path);
+        MUST(rows_open(&rows, path, &config, false));
+        if (!is_mdb) MUST(sdb_input_line(rows.input, &again.key, NULL) == SDB_OK);
+        answer = rows_next(&rows, &again);
+        /* The plain text of an old scan may contain the separator of a dump. */
+        MUST(answer == ROWS_ROW || (!is_mdb && strstr(rows.reason, "occurs twice")));
+        if (answer == ROWS_ROW) {
+            MUST(is_same(again.key, row->key) && is_same(again.value, row->value));
+            MUST(rows_next(&rows, &again) == ROWS_END);
+        }
+        rows_close(&rows);
+        (void)close(fd);
+    }
+    text_dump_writer_done(&writer);
+    bytebuf_done(&text);
 }
 
 /* What one reading came to. */
@@ -109,6 +168,8 @@ static struct outcome read_all(struct rows *rows, size_t size, struct bytebuf *c
         if (outcome.end == ROWS_ROW) {
             outcome.rows++;
             judge_row(&rows->config, &row);
+            if (rows_format_is_text_dump(rows->config.format) && outcome.rows <= 4)
+                check_round_trip(rows, &row);
             digest(&outcome, row.key.data, row.key.size);
             digest(&outcome, row.value.data, row.value.size);
             if (copy) dump_entry(&writer, copy, row.key, row.value, row.expiry_ms);
@@ -120,7 +181,8 @@ static struct outcome read_all(struct rows *rows, size_t size, struct bytebuf *c
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct rows_config config = config_of(size ? data[0] : 0);
+    const uint8_t mode = size ? data[0] : 0;
+    struct rows_config config = mode < 128 ? config_of(mode) : text_dump_config_of(mode - 128u);
     struct rows *rows = malloc(sizeof *rows);
     struct bytebuf copy = {0};
     struct outcome once, again;
@@ -134,6 +196,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     fd = file_of(data, size, path);
     MUST(rows_open(rows, path, &config, true));
+    if (rows_format_is_mdb(config.format) && !rows_input_is_mdb(rows->input)) {
+        rows_close(rows);
+        MUST(rows_open(rows, path, &config, true));
+    }
     once = read_all(rows, size, config.format == FORMAT_DUMP ? &copy : NULL);
     if (config.format == FORMAT_DUMP && once.end == ROWS_END && !once.bad)
         MUST(copy.size == size && memcmp(copy.data + 12, data + 12, 8) == 0 &&

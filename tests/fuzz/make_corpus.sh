@@ -47,6 +47,16 @@ seed fuzz_import dump 4 <all.dump
 "$sdb" kv put --ttl 3650d e.sdb t b 2
 "$sdb" export e.sdb expiries.dump >/dev/null
 seed fuzz_import dump-expiries 4 <expiries.dump
+# 128 + 5 × bits + format
+"$sdb" export t.sdb - --format mdb | seed fuzz_import mdb 200
+"$sdb" export t.sdb bytes - --format mdb-print | seed fuzz_import mdb-print 206
+printf '%s\n' VERSION=3 format=bytevalue database=d duplicates=1 dupsort=1 integerkey=1 \
+    reversedup=1 HEADER=END ' 01000000' ' 0201' ' 01000000' ' 0102' DATA=END |
+    seed fuzz_import mdb-dupsort 224
+printf 'a ==> 1\nb ==> two\r\nKeys in range: 2\n' | seed fuzz_import ldb 202
+"$sdb" export t.sdb bytes - --format ldb --hex | seed fuzz_import ldb-hex 221
+printf 'a : b : 0x31\nc : 0x\n' | seed fuzz_import ldb-scan 215
+"$sdb" kv scan --hex t.sdb bytes | seed fuzz_import hex 204
 
 # ---- histories ----------------------------------------------------------------------------------
 # event PROCESS TYPE F VALUE

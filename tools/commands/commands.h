@@ -56,13 +56,13 @@ int cmd_help(struct tool *tool, const struct args *args);
 
 #define ACCEPT_IMPORT                                                                              \
     (ACCEPT(FORMAT) | ACCEPT(KEY) | ACCEPT(VALUE) | ACCEPT(TABLE) | ACCEPT(NO_HEADER) |            \
-     ACCEPT_DIALECT | ACCEPT_TYPING |                                                              \
+     ACCEPT_DIALECT | ACCEPT_TYPING | ACCEPT(HEX) |                                                \
      ACCEPT(KEEP_GOING) | ACCEPT(BATCH) | ACCEPT(BULK) | ACCEPT(PROGRESS_FD) |                     \
      ACCEPT(COMPRESSION) | ACCEPT(ENGINE) | ACCEPT(TTL) | ACCEPT(FORCE) | ACCEPT(JSON))
 #define ACCEPT_EXPORT                                                                              \
     (ACCEPT(FORMAT) | ACCEPT(KEY) | ACCEPT(SEPARATOR) | ACCEPT(NO_HEADER) | ACCEPT(COLUMNS) |      \
      ACCEPT(SQLITE) | ACCEPT(DOCUMENTS) | ACCEPT(FORCE) | ACCEPT(JSON) | ACCEPT(TABLE) |           \
-     ACCEPT(QUERY) | ACCEPT(RAW) | ACCEPT(GUARD) | ACCEPT(COMPRESSION))
+     ACCEPT(QUERY) | ACCEPT(RAW) | ACCEPT(GUARD) | ACCEPT(COMPRESSION) | ACCEPT(HEX))
 
 /*
  * keyspace NULL: those that the dump names. *db NULL: tool->path is opened into it, once the source

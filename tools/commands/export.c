@@ -8,8 +8,8 @@
  * Invariants: I1 a target that was there is not touched without --force, and with it only replaced
  *   by a whole file. I2 what dump, jsonl and csv (without --columns) write, an import reads back
  *   byte for byte.
- * Costs: one walk (--columns all: two), memory for one entry.
- * Not here: the dump's bytes (dumpfile.h), columns (columns.h).
+ * Costs: one walk (--columns all, mdb and ldb: two), memory for one entry.
+ * Not here: the dump's bytes (dumpfile.h, text_dump.h), columns (columns.h).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +19,7 @@
 #include "tools/formats/columns.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
+#include "tools/commands/dump_options.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
 #include "tools/common/progress.h"
@@ -41,6 +42,8 @@ struct export
     char separator;
     struct columns columns;
     struct dump_writer dump;
+    struct text_dump_writer text;
+    struct bytebuf *text_out; /* NULL while a text dump is only checked */
     struct clean_dump *clean;
     sdb_keyspace *keyspace; /* that is walked, */
     sdb_txn *reader;        /* and in which transaction */
@@ -124,6 +127,20 @@ static int add_row(struct export *job, sdb_slice key, sdb_slice value)
     return STATUS_DONE;
 }
 
+static int add_text_entry(struct export *job, sdb_slice key, sdb_slice value)
+{
+    const char *name = sdb_keyspace_name(job->keyspace), *problem;
+
+    if (!job->text_out && !job->text.entries && text_dump_lacks_dupsort(&job->text, key, value))
+        tool_note("sdb: warning: %s starts with a tuple of a key and a value; to export it as "
+                  "duplicates, add --mdb-flags %s=dupsort", name, name);
+    problem = text_dump_add(&job->text, job->text_out, key, value);
+    if (!problem) return STATUS_DONE;
+    (void)fail_entry(job, key, problem);
+    tool_note("sdb: its keyspace is %s", name);
+    return STATUS_FAILED;
+}
+
 static int add_entry(struct export *job, sdb_slice key, sdb_slice value)
 {
     uint64_t expiry_ms = 0;
@@ -140,6 +157,9 @@ static int add_entry(struct export *job, sdb_slice key, sdb_slice value)
     case FORMAT_TSV: done = add_row(job, key, value); break;
     case FORMAT_LINES: done = add_line(job, key); break;
     case FORMAT_DUMP: dump_entry(&job->dump, &job->out, key, value, expiry_ms); break;
+    case FORMAT_MDB:
+    case FORMAT_MDB_PRINT:
+    case FORMAT_LDB: done = add_text_entry(job, key, value); break;
     default:
         if (args_has(job->args, OPTION_DOCUMENTS))
             done = add_document(job, key, value);
@@ -312,6 +332,55 @@ static int export_all(struct export *job)
     return done ? done : target_flush(&job->to, &job->out);
 }
 
+static int walk_text_section(struct export *job, const char *name, bool is_named)
+{
+    sdb_keyspace *keyspace;
+    int done = data_keyspace(job->tool, job->db, name, &keyspace);
+
+    if (done) return done;
+    text_dump_begin(&job->text, job->text_out, is_named ? name : NULL,
+                    dump_options_mdb_flags(job->args, name));
+    done = walk(job, keyspace, true, add_entry);
+    text_dump_end(&job->text, job->text_out);
+    return done;
+}
+
+/* One pass over a keyspace, or over all that hold a program's own entries. */
+static int walk_text_dump(struct export *job, const char *keyspace)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1], after[sizeof name] = "";
+    sdb_status status = SDB_OK;
+    bool is_empty = true;
+    int done = STATUS_DONE;
+
+    if (keyspace) return walk_text_section(job, keyspace, args_given(job->args, "mdb-named"));
+    while (!done && (status = sdb_keyspace_next(job->db, *after ? after : NULL, name)) == SDB_OK) {
+        memcpy(after, name, strlen(name) + 1);
+        if (sdb_keyspace_is_internal(name)) continue;
+        done = walk_text_section(job, name, true);
+        is_empty = false;
+    }
+    if (status < 0) return tool_fail_status(job->tool, status);
+    if (!done && is_empty)
+        return tool_fail(job->tool, "the database has no keyspaces, and mdb cannot hold tables");
+    return done;
+}
+
+/* The first pass writes nothing, so a loader behind a pipe gets no part of a refused export. */
+static int export_text_dump(struct export *job, const char *keyspace)
+{
+    int done = target_open(&job->to, job->tool, job->target, has_force(job));
+
+    progress_begin(&job->progress, "checking", PROGRESS_ROWS);
+    if (!done) done = walk_text_dump(job, keyspace);
+    job->progress.what = "exporting";
+    job->total = job->entries;
+    job->entries = 0;
+    job->text_out = &job->out;
+    if (!done) done = walk_text_dump(job, keyspace);
+    return done ? done : target_flush(&job->to, &job->out);
+}
+
 /* ---- the command -------------------------------------------------------------------------- */
 
 int export_separator(const struct tool *tool, const struct args *args, char *separator)
@@ -344,17 +413,19 @@ static int take_options(struct export *job, const char *keyspace)
                                (*feature)->table_format_title);
     if (job->format == FORMAT_NONE)
         return tool_misuse(job->tool,
-                           "%s '%s'; use --format csv, tsv, jsonl, lines, dump or sqlite",
+                           "%s '%s'; use --format csv, tsv, jsonl, lines, dump, sqlite, mdb, "
+                           "mdb-print or ldb",
                            format ? "unknown format" : "cannot infer the format of",
                            format ? format : job->target);
     if (keyspace && job->format == FORMAT_SQLITE)
         return tool_misuse(job->tool,
                            "cannot export keyspace %s to an SQLite file, which holds only tables; "
                            "omit KEYSPACE", keyspace);
-    if (!keyspace && job->format != FORMAT_DUMP && job->format != FORMAT_SQLITE)
+    if (!keyspace && job->format != FORMAT_DUMP && job->format != FORMAT_SQLITE &&
+        !rows_format_is_mdb(job->format))
         return tool_misuse(job->tool,
                            "missing --table, --query or KEYSPACE; only the dump format can hold "
-                           "all keyspaces");
+                           "all keyspaces, as can mdb");
     table = job->format == FORMAT_CSV || job->format == FORMAT_TSV;
     job->separator = job->format == FORMAT_TSV ? '\t' : ',';
     if (export_separator(job->tool, args, &job->separator)) return STATUS_MISUSED;
@@ -373,7 +444,7 @@ static int take_options(struct export *job, const char *keyspace)
     if (args_has(args, OPTION_COLUMNS) &&
         !columns_named(&job->columns, args_text(args, OPTION_COLUMNS)))
         return tool_misuse(job->tool, "--columns must be 'all' or a comma-separated list of names");
-    return STATUS_DONE;
+    return dump_options_for_export(job->tool, args, job->db, keyspace, job->format, &job->text);
 }
 
 static void report(const struct export *job, double seconds)
@@ -388,13 +459,28 @@ static void report(const struct export *job, double seconds)
                      tool_number((uint64_t)((double)job->entries / (seconds > 0 ? seconds : 1))));
 }
 
+static void note_internal_keyspaces(const struct export *job)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1] = "";
+    const char *noted = "";
+
+    while (data_next_keyspace(job->db, name)) {
+        const char *kind = sdb_kind_of_keyspace(name);
+
+        if (!sdb_keyspace_is_internal(name) || strcmp(kind, noted) == 0) continue;
+        kinds_note_omission(NULL, kind);
+        noted = kind;
+    }
+}
+
 static int report_omitted(const struct export *job, const char *keyspace)
 {
     sdb_status status;
 
-    if (!keyspace) return kinds_report_omitted(job->tool, job->db, SDB_COPY_LOGICAL);
     if (job->has_expiries && job->format != FORMAT_DUMP)
         kinds_note_omission(NULL, "expiry times; use --format dump to copy them");
+    if (!keyspace && job->text.is_mdb) note_internal_keyspaces(job);
+    if (!keyspace) return kinds_report_omitted(job->tool, job->db, SDB_COPY_LOGICAL);
     status = sdb_keyspace_omitted(job->db, keyspace, kinds_note_omission, NULL);
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(job->tool, status);
 }
@@ -439,7 +525,8 @@ static int export_entries(struct export *job, const char *keyspace)
     int done =
         status == SDB_OK ? leave_out_deleted(job, keyspace) : tool_fail_status(job->tool, status);
 
-    if (!done) done = keyspace ? export_one(job, keyspace) : export_all(job);
+    if (!done && rows_format_is_text_dump(job->format)) done = export_text_dump(job, keyspace);
+    else if (!done) done = keyspace ? export_one(job, keyspace) : export_all(job);
     sdb__clean_dump_close(job->clean);
     sdb_txn_abort(job->txn);
     return done;
@@ -456,7 +543,9 @@ int export_from(struct tool *tool, sdb_db *db, const struct args *args, const ch
     if (keyspace && (table || args_has(args, OPTION_QUERY)))
         return tool_misuse(tool, "give KEYSPACE, --table or --query, but only one of them");
     if (keyspace && names_table(db, keyspace)) table = keyspace;
-    if (table || args_has(args, OPTION_QUERY)) return export_table(tool, db, args, table, target);
+    if (table || args_has(args, OPTION_QUERY))
+        return dump_options_check(tool, args, FORMAT_NONE)
+                   ? STATUS_MISUSED : export_table(tool, db, args, table, target);
     done = take_options(&job, keyspace);
     job.out.limit = (size_t)16 << 30;
     if (!done && job.format == FORMAT_SQLITE) {
@@ -472,6 +561,7 @@ int export_from(struct tool *tool, sdb_db *db, const struct args *args, const ch
     if (!done) done = report_omitted(&job, keyspace);
 out:
     columns_done(&job.columns);
+    text_dump_writer_done(&job.text);
     bytebuf_done(&job.out);
     return done;
 }

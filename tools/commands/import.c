@@ -26,6 +26,7 @@
 #include "sql-lite-frontend/schema/schema_copy.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
+#include "tools/commands/dump_options.h"
 #include "tools/common/encode.h"
 #include "tools/common/lifetime.h"
 #include "tools/common/progress.h"
@@ -47,6 +48,7 @@ struct import {
     struct rows rows;
     struct import_feedback feedback;
     bool keep_going;
+    bool assumes_mdb;   /* the source is a pipe of unknown format */
     bool restores_sql;  /* a dump may bring sql/ keyspaces without --force */
     bool has_features;  /* the file has those that the dump states */
     bool bulk;          /* a load instead of a transaction */
@@ -86,6 +88,14 @@ static void note_bad(struct import *job)
 
 /* ---- options ------------------------------------------------------------------------------ */
 
+static int fail_unknown_format(const struct import *job)
+{
+    return tool_misuse(job->tool,
+                       "cannot infer the format of '%s'; use --format csv, tsv, json, jsonl, "
+                       "lines, dump, sqlite, mdb, ldb or hex, or --table NAME to load an SQL table",
+                       job->source);
+}
+
 static int take_format(struct import *job, struct rows_config *config)
 {
     const char *text = args_text(job->args, OPTION_FORMAT);
@@ -93,17 +103,14 @@ static int take_format(struct import *job, struct rows_config *config)
     config->format = text ? rows_format_named(text) : rows_format_guess(job->source);
     if (text && config->format == FORMAT_NONE)
         return tool_misuse(job->tool,
-                           "--format must be csv, tsv, json, jsonl, lines, dump or sqlite, got "
-                           "'%s'",
+                           "--format must be csv, tsv, json, jsonl, lines, dump, sqlite, mdb, "
+                           "mdb-print, ldb, ldb-scan or hex, got '%s'",
                            text);
     if (!text && args_has(job->args, OPTION_SEPARATOR)) config->format = FORMAT_CSV;
     config->separator = config->format == FORMAT_TSV ? '\t' : ',';
-    if (config->format == FORMAT_NONE)
-        return tool_misuse(job->tool,
-                           "cannot infer the format of '%s'; use --format csv, tsv, json, jsonl, "
-                           "lines, dump or sqlite, or --table NAME to load an SQL table",
-                           job->source);
-    return STATUS_DONE;
+    job->assumes_mdb = dump_options_detect(job->args, job->source, config);
+    if (config->format == FORMAT_NONE) return fail_unknown_format(job);
+    return dump_options_for_import(job->tool, job->args, job->name, config);
 }
 
 /*
@@ -131,9 +138,8 @@ static int take_options(struct import *job, struct rows_config *config)
         if (ACCEPT_TYPING >> id & 1 && args_has(args, (enum option_id)id))
             return tool_misuse(job->tool, "--%s applies only to --table",
                                args_option_name((enum option_id)id));
-    if (take_format(job, config) ||
-        import_options_from_args(job->tool, args, &job->feedback, &config->options) ||
-        data_keyspace_options(job->tool, args, &job->how))
+    if (import_options_from_args(job->tool, args, &job->feedback, &config->options) ||
+        take_format(job, config) || data_keyspace_options(job->tool, args, &job->how))
         return STATUS_MISUSED;
     table = config->format == FORMAT_CSV || config->format == FORMAT_TSV;
     json = config->format == FORMAT_JSON || config->format == FORMAT_JSONL;
@@ -159,10 +165,13 @@ static int take_options(struct import *job, struct rows_config *config)
         return job->name ? tool_misuse(job->tool,
                                        "cannot import an SQLite file into a keyspace, because it "
                                        "holds tables; omit KEYSPACE") : STATUS_DONE;
-    if (config->format != FORMAT_DUMP && !job->name)
+    if (job->sink && !job->name && rows_format_is_mdb(config->format))
+        return job->assumes_mdb ? fail_unknown_format(job)
+                                : tool_misuse(job->tool, "an import into a server needs KEYSPACE");
+    if (config->format != FORMAT_DUMP && !rows_format_is_mdb(config->format) && !job->name)
         return tool_misuse(job->tool,
                            "missing KEYSPACE or --table NAME; only the dump format stores keyspace "
-                           "names");
+                           "names, as does mdb");
     if (args_number(job->tool, args, OPTION_BATCH, 1, &job->batch) ||
         lifetime_option(job->tool, args, &job->ttl_ms))
         return STATUS_MISUSED;
@@ -264,6 +273,8 @@ static int enter_dumped_keyspace(struct import *job, const struct row *row)
                   "none, and not with --ttl");
         return STATUS_FAILED;
     }
+    if (job->rows.text.databases && data_check_local(job->tool, job->db, row->keyspace))
+        return STATUS_FAILED;
     if (enter_keyspace(job, row->keyspace, row->ttl_ms)) return STATUS_FAILED;
     return check_internal_keyspace(job, row->keyspace);
 }
@@ -286,7 +297,7 @@ static void begin_counting(struct import *job)
 {
     uint64_t about = 0;
 
-    if (job->rows.config.format == FORMAT_DUMP) return;
+    if (job->rows.config.format == FORMAT_DUMP || !job->name) return;
     job->counts_replaced = sdb_count_approx(job->keyspace, NULL, &about) == SDB_OK &&
                            (about <= COUNTED_KEYS_MAX || about / 10 <= job->judged) &&
                            count_keys(job, &job->keys_before);
@@ -328,7 +339,7 @@ static int check_dump(struct import *job)
         return tool_fail(job->tool,
                          "%s: the dump contains %s keyspaces; omit KEYSPACE to import them all",
                          job->label, tool_number(job->rows.dump.keyspaces));
-    if (job->bulk && job->rows.dump.keyspaces > 1)
+    if (job->bulk && (job->rows.dump.keyspaces > 1 || job->rows.text.databases > 1))
         return tool_fail(job->tool,
                          "%s: the dump contains several keyspaces, but --bulk loads only one; omit "
                          "--bulk",
@@ -536,12 +547,13 @@ static void report(const struct import *job, double seconds)
         bytebuf_add_format(&text, "imported %s row%s into %s: %s, %s rows/s", tool_number(job->put),
                            job->put == 1 ? "" : "s", into, tool_duration(seconds),
                            tool_number((uint64_t)((double)job->put / (seconds > 0 ? seconds : 1))));
-        if (job->made_count && job->rows.config.format != FORMAT_DUMP)
+        if (job->made_count && job->rows.config.format != FORMAT_DUMP &&
+            !rows_format_is_text_dump(job->rows.config.format))
             bytebuf_add_text(&text, "; created a keyspace (for an SQL table, use --table)");
         if (job->replaced)
             bytebuf_add_format(&text, "; %s key%s replaced", tool_number(job->replaced),
                                job->replaced == 1 ? "" : "s");
-        if (!job->counts_replaced && job->rows.config.format != FORMAT_DUMP)
+        if (!job->counts_replaced && job->rows.config.format != FORMAT_DUMP && job->name)
             bytebuf_add_text(&text, "; keys may have been replaced (not counted)");
         if (job->bad)
             bytebuf_add_format(&text, "; %s bad row%s skipped", tool_number(job->bad),
@@ -595,6 +607,8 @@ static int import_keyspaces(struct tool *tool, sdb_db **db, const struct import_
     if (done) goto out;
     twice = !job->batch && !job->keep_going && !job->bulk;
     if (!rows_open(&job->rows, source, &config, twice)) done = fail_at(job, "", job->rows.reason);
+    if (!done && job->assumes_mdb && !(job->rows.input && rows_input_is_mdb(job->rows.input)))
+        done = tool_interrupted() ? interrupted(job) : fail_unknown_format(job);
     if (!done && twice) done = judge(job);
     if (!done && !*db && !sink) done = tool_open(tool, tool->path, TOOL_MAKE, db);
     job->db = *db;
@@ -626,6 +640,7 @@ int import_into(struct tool *tool, sdb_db **db, const struct args *args, const c
     if (!args_has(args, OPTION_TABLE))
         return import_keyspaces(tool, db, NULL, args, keyspace, source);
     if (keyspace) return tool_misuse(tool, "give either KEYSPACE or --table NAME, not both");
+    if (dump_options_check(tool, args, FORMAT_NONE)) return STATUS_MISUSED;
     EACH_TOOL_WITH(feature, import_table) return (*feature)->import_table(tool, db, args, source);
     return features_require(tool, "import:", "table", "import --table");
 }

@@ -5,6 +5,7 @@
  * Each model has its own entry point, which opens and closes the database.
  */
 #include "tools/commands/commands.h"
+#include "tools/commands/dump_options.h"
 #include "tools/common/keys.h"
 #include "tools/common/tool_feature.h"
 
@@ -33,6 +34,8 @@ static int run_transfer(struct tool *tool, const struct args *args, bool is_impo
 
     if (features_require_transfer(tool, args, args->operand[args->count - 1].text))
         return STATUS_FAILED;
+    if ((transfer || args_any(args, "table,query")) && dump_options_check(tool, args, FORMAT_NONE))
+        return STATUS_MISUSED;
     if (tool_is_url(args->operand[0].text)) return transfer_with_server(tool, args);
     if (transfer) return transfer->run(tool, args);
     return is_import ? cmd_import(tool, args) : cmd_export(tool, args);

@@ -19,6 +19,7 @@
 
 #include "tools/common/encode.h"
 #include "tools/common/tool.h"
+#include "tools/formats/rows_text.h"
 
 static const struct {
     const char *name;
@@ -27,7 +28,9 @@ static const struct {
     {"csv", FORMAT_CSV},      {"tsv", FORMAT_TSV},     {"jsonl", FORMAT_JSONL},
     {"ndjson", FORMAT_JSONL}, {"lines", FORMAT_LINES}, {"txt", FORMAT_LINES},
     {"dump", FORMAT_DUMP},    {"sqlite", FORMAT_SQLITE}, {"sqlite3", FORMAT_SQLITE},
-    {"db", FORMAT_SQLITE},    {"json", FORMAT_JSON},
+    {"db", FORMAT_SQLITE},    {"json", FORMAT_JSON},   {"hex", FORMAT_HEX},
+    {"mdb", FORMAT_MDB},      {"mdb-print", FORMAT_MDB_PRINT},
+    {"ldb", FORMAT_LDB},      {"ldb-scan", FORMAT_LDB_SCAN},
 };
 
 enum rows_format rows_format_named(const char *name)
@@ -35,6 +38,14 @@ enum rows_format rows_format_named(const char *name)
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcasecmp(name, names[i].name) == 0) return names[i].format;
     return FORMAT_NONE;
+}
+
+/* Files that end in .mdb or .ldb are binary databases, not dumps. */
+static enum rows_format format_of_extension(const char *extension)
+{
+    const enum rows_format format = rows_format_named(extension);
+
+    return rows_format_is_text_dump(format) ? FORMAT_NONE : format;
 }
 
 enum rows_format rows_format_guess(const char *path)
@@ -46,11 +57,11 @@ enum rows_format rows_format_guess(const char *path)
 
     if (!dot) return FORMAT_NONE;
     if (strcasecmp(dot, ".gz") != 0 && strcasecmp(dot, ".zst") != 0)
-        return rows_format_named(dot + 1);
+        return format_of_extension(dot + 1);
     while (dot > base && *--dot != '.') continue;
     if (*dot != '.' || dot == end) return FORMAT_NONE;
     (void)snprintf(inner, sizeof inner, "%.*s", (int)(end - dot - 1), dot + 1);
-    format = rows_format_named(inner);
+    format = format_of_extension(inner);
     return format == FORMAT_DUMP || format == FORMAT_SQLITE ? FORMAT_NONE : format;
 }
 
@@ -103,7 +114,7 @@ enum rows_answer rows__read(struct rows *rows, sdb_reader_row *out_row)
 }
 
 /* The next line, or element of a JSON array, into rows->line. ROWS_ROW when there is one. */
-static enum rows_answer next_line(struct rows *rows, uint64_t *out_number)
+enum rows_answer rows__line(struct rows *rows, uint64_t *out_number)
 {
     sdb_reader_row row;
     enum rows_answer answer;
@@ -123,13 +134,14 @@ static enum rows_answer next_line(struct rows *rows, uint64_t *out_number)
 static enum rows_answer lines_next(struct rows *rows, struct row *out_row)
 {
     uint64_t number = 0;
-    enum rows_answer answer = next_line(rows, &number);
+    enum rows_answer answer = rows__line(rows, &number);
 
     if (answer != ROWS_ROW) return answer;
     if (number == 1 && rows->config.options.notice &&
         memchr(rows->line.data, '\r', rows->line.size))
         tool_note("sdb: %s: line 1 contains a CR; if that ends lines, use --line-end any",
                   rows->config.options.name);
+    if (number == 1 && rows->config.is_guessed) rows__warn_of_dump(rows);
     bytebuf_clear(&rows->value);
     bytebuf_add_format(&rows->value, "%llu", (unsigned long long)number);
     if (rows->value.failed) return rows__fatal(rows, "out of memory");
@@ -254,7 +266,7 @@ static enum rows_answer jsonl_next(struct rows *rows, struct row *out_row)
     uint64_t number;
 
     do {
-        answer = next_line(rows, &number);
+        answer = rows__line(rows, &number);
         if (answer != ROWS_ROW) return answer;
     } while (is_blank(rows->line));
     answer = scan_members(rows, &found);
@@ -312,8 +324,8 @@ static sdb_status open_text(struct rows *rows, const char *path, bool rewindable
     if (rewindable) options->flags |= SDB_IMPORT_REWINDABLE;
     if (format != FORMAT_JSON) options->flags |= SDB_IMPORT_ANY_BYTES;
     if (!options->max_row_bytes) options->max_row_bytes = SDB_IMPORT_ROW_BYTES_MAX;
-    if (format == FORMAT_LINES || format == FORMAT_JSONL) {
-        if (!options->line_end && format == FORMAT_LINES) options->line_end = '\n';
+    if (format == FORMAT_LINES || format == FORMAT_JSONL || rows_format_is_text_dump(format)) {
+        if (!options->line_end && format != FORMAT_JSONL) options->line_end = '\n';
         return sdb_input_open(path, options, &rows->input);
     }
     options->format = format == FORMAT_JSON ? SDB_IMPORT_JSON : SDB_IMPORT_CSV;
@@ -343,8 +355,16 @@ bool rows_open(struct rows *rows, const char *path, const struct rows_config *co
     return status == SDB_OK || status == SDB_INVALID || status == SDB_LIMIT;
 }
 
+static void reset_text_dump(struct text_dump_reader *dump)
+{
+    bytebuf_done(&dump->last_key);
+    bytebuf_done(&dump->tuple);
+    memset(dump, 0, sizeof *dump);
+}
+
 void rows_close(struct rows *rows)
 {
+    reset_text_dump(&rows->text);
     sdb_reader_close(rows->reader);
     sdb_input_close(rows->input);
     dump_reader_done(&rows->dump);
@@ -359,7 +379,9 @@ bool rows_rewind(struct rows *rows)
 
     dump_reader_done(&rows->dump);
     memset(&rows->dump, 0, sizeof rows->dump);
+    reset_text_dump(&rows->text);
     rows->begun = false;
+    rows->is_rewound = true;
     if (rows->reader) status = sdb_reader_rewind(rows->reader);
     if (rows->input) status = sdb_input_rewind(rows->input);
     if (status != SDB_OK) (void)take_error(rows, status);
@@ -382,6 +404,11 @@ enum rows_answer rows_next(struct rows *rows, struct row *out_row)
     case FORMAT_JSONL: answer = jsonl_next(rows, out_row); break;
     case FORMAT_LINES: answer = lines_next(rows, out_row); break;
     case FORMAT_DUMP: answer = dump_next(rows, out_row); break;
+    case FORMAT_MDB:
+    case FORMAT_MDB_PRINT: answer = rows__mdb_next(rows, out_row); break;
+    case FORMAT_LDB:
+    case FORMAT_LDB_SCAN: answer = rows__ldb_next(rows, out_row); break;
+    case FORMAT_HEX: answer = rows__hex_next(rows, out_row); break;
     default: return rows__fatal(rows, "unknown format");
     }
     rows->begun = true;

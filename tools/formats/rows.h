@@ -12,6 +12,8 @@
  *             bytes.
  *   json      the same, for the objects of a JSON array.
  *   dump      the binary dump (dumpfile.h).
+ *   mdb, ldb  the text dumps of LMDB and RocksDB (text_dump.h).
+ *   hex       the output of sdb kv scan --hex.
  */
 #ifndef SDB_TOOLS_ROWS_H
 #define SDB_TOOLS_ROWS_H
@@ -22,6 +24,7 @@
 #include "tools/formats/csvtext.h"
 #include "tools/formats/dumpfile.h"
 #include "tools/formats/jsonscan.h"
+#include "tools/formats/text_dump.h"
 
 enum rows_format {
     FORMAT_NONE,
@@ -31,12 +34,37 @@ enum rows_format {
     FORMAT_JSONL,
     FORMAT_LINES,
     FORMAT_DUMP,
-    FORMAT_SQLITE /* no rows of keyspaces: see sqlitefile.h */
+    FORMAT_SQLITE, /* no rows of keyspaces: see sqlitefile.h */
+    FORMAT_MDB,
+    FORMAT_MDB_PRINT, /* an import trusts the escapes of mdb_dump -p */
+    FORMAT_LDB,
+    FORMAT_LDB_SCAN, /* needs no trailer */
+    FORMAT_HEX
 };
+
+static inline bool rows_format_is_mdb(enum rows_format format)
+{
+    return format == FORMAT_MDB || format == FORMAT_MDB_PRINT;
+}
+
+static inline bool rows_format_is_ldb(enum rows_format format)
+{
+    return format == FORMAT_LDB || format == FORMAT_LDB_SCAN;
+}
+
+static inline bool rows_format_is_text_dump(enum rows_format format)
+{
+    return rows_format_is_mdb(format) || rows_format_is_ldb(format) || format == FORMAT_HEX;
+}
 
 /* The format of that name, or that a file's name tells by its ending; FORMAT_NONE if none is. */
 enum rows_format rows_format_named(const char *name);
 enum rows_format rows_format_guess(const char *path);
+/*
+ * Whether an unread input starts with the header of mdb_dump. It consumes nothing. A read error
+ * gives false, so the input can then only be closed.
+ */
+bool rows_input_is_mdb(sdb_input *input);
 
 struct rows_config {
     enum rows_format format;
@@ -46,6 +74,8 @@ struct rows_config {
     const char
         *key; /* column or field that is the key; NULL: the first column, the export's form */
     const char *value; /* column or field that is the value; NULL: all the rest, the line */
+    struct text_dump_config text;
+    bool is_guessed; /* the user did not name the format */
 };
 
 struct row {
@@ -67,14 +97,16 @@ enum rows_answer {
 struct rows {
     struct rows_config config;
     sdb_reader *reader;   /* of csv, tsv and json */
-    sdb_input *input;     /* of jsonl and lines */
+    sdb_input *input;     /* of jsonl, lines and text dumps */
     struct source source; /* of a dump */
     struct dump_reader dump;
+    struct text_dump_reader text;
     sdb_slice line;
     struct bytebuf key, value;
     unsigned key_column, value_column; /* value_column past the last: all the rest */
     bool has_failed;                   /* opening has found the source unreadable */
     bool begun;
+    bool is_rewound;
     char where[64];   /* "line 12", "record 3 at byte 400": of the row answered last */
     char reason[512]; /* why it is bad or fatal */
 };

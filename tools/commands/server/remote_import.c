@@ -110,7 +110,8 @@ static int upload_keys(const struct remote_transfer *transfer)
     const struct import_sink sink = {add_upload_entry, commit_upload, &upload};
     int done;
 
-    if (refuse_other_options(transfer, ACCEPT_IMPORT & ~local, "")) return STATUS_MISUSED;
+    if (refuse_other_options(transfer, ACCEPT_IMPORT & ~local, "key-hex,value-hex,key-order"))
+        return STATUS_MISUSED;
     bytebuf_add_text(&upload.target, "/v1/kv/");
     if (keyspace) encode_percent(&upload.target, keyspace, strlen(keyspace), "");
     done = import_into_sink(transfer->tool, &sink, transfer->args, keyspace, transfer->file);
