@@ -51,7 +51,7 @@ sdb_status sdb_listener_add(sdb_db *db, sdb_listener_fn fn, void *context)
     } else if (all->count == SDB_LISTENERS_MAX) {
         status = FAIL(SDB_LIMIT, "%s has the maximum of %d listeners", db->path, SDB_LISTENERS_MAX);
     } else {
-        all->items[all->count++] = (struct listener){fn, context};
+        all->items[all->count++] = (struct activity_listener){fn, context};
         forget_errors(all);
         if (all->recovery.kind == SDB_ACTIVITY_RECOVERY) fn(context, &all->recovery);
     }

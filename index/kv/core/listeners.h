@@ -12,7 +12,7 @@ enum { BACKGROUND_JOBS_MAX = 16 };
 
 struct listeners {
     pthread_mutex_t lock; /* is held during the callbacks, and taken after all other locks */
-    struct listener {
+    struct activity_listener {
         sdb_listener_fn fn;
         void *context;
     } items[SDB_LISTENERS_MAX];
