@@ -34,6 +34,12 @@ static inline bool writes_change_catalog(const struct write_set *w)
     return (w->id_ones & CATALOG_REQUESTS) == CATALOG_REQUESTS;
 }
 
+/* Whether the name is one of those that SQL and the services use. */
+static inline bool keyspace_name_is_reserved(const char *name)
+{
+    return strncmp(name, "sdb/", 4) == 0 || strncmp(name, "sql/", 4) == 0;
+}
+
 /* `reason` completes "... because ". */
 static inline sdb_status catalog_refuse(const char *reason)
 {

@@ -13,6 +13,7 @@
 #include "engine/text/utf8.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/catalog_change.h"
+#include "index/kv/core/filter_hooks.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/leaked_trees.h"
 #include "index/kv/core/packing.h"
@@ -473,6 +474,7 @@ sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
     if (keyspace) TRY(sdb__turn_begin(keyspace->db, &has_turn));
     status = sdb__keyspace_drop(keyspace, SDB_DURABILITY_DEFAULT);
     if (keyspace) sdb__turn_end(keyspace->db, &has_turn);
+    if (keyspace && status == SDB_OK) sdb__filters_remove(keyspace);
     return status;
 }
 

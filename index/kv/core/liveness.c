@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/file_check.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/filter_hooks.h"
 #include "index/kv/core/sharing.h"
 
 sdb_status sdb__db_alive(sdb_db *db)
@@ -51,9 +52,10 @@ sdb_status sdb__db_check_file(sdb_db *db)
 void sdb__db_after_fork(void *context)
 {
     sdb_db *db = context;
-    const sdb_db *root = db->parent ? db->parent : db;
+    sdb_db *root = db->parent ? db->parent : db;
 
-    if (root->is_memory && !root->reaper.started && !root->tender.started) {
+    if (root->is_memory && !root->reaper.started && !root->tender.started &&
+        !sdb__filters_have_thread(root)) {
         /* The child has its own copy of the data. Thread pools are created again on demand. */
         atomic_store(&db->scanners, NULL);
         atomic_store(&db->mergers, NULL);

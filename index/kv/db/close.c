@@ -6,6 +6,7 @@
 #include "engine/base/status.h"
 #include "engine/remote/rados/rados_io.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/filter_hooks.h"
 #include "index/kv/core/log_archive.h"
 #include "index/kv/core/shared_budget.h"
 #include "index/kv/core/sharing.h"
@@ -89,10 +90,15 @@ sdb_status sdb__db_finish(sdb_db *db)
 sdb_status sdb_close(sdb_db *db)
 {
     if (!db || db->inherited) return SDB_OK;
+    sdb__filters_suspend(db);
     if (db->shipper) return db->shipper->close(db->shipper);
     const sdb_status erased = sdb__erasure_begin_close(db);
+    const sdb_status refusal = sdb__share_close(db);
 
-    TRY(sdb__share_close(db));
+    if (refusal != SDB_OK) {
+        sdb__filters_resume(db);
+        return refusal;
+    }
     TRY(sdb__db_finish(db));
     return erased;
 }

@@ -30,6 +30,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/birth.h"
 #include "index/kv/core/dict.h"
+#include "index/kv/core/filter_hooks.h"
 #include "index/kv/core/handle_state.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/packing.h"
@@ -162,6 +163,7 @@ void sdb__db_free(sdb_db *db)
     sdb_db *parent = db->parent;
 
     sdb__fork_watch_remove(&db->fork_watch);
+    sdb__filters_suspend(db);
     sdb__workers_stop(db);
     sdb__share_stop(db);
     sdb__replication_free(db);

@@ -27,7 +27,7 @@ sdb_status sdb__catalog_allow_name(sdb_db *db, const char *name)
     char sync_state[sizeof SYNC_STATE_PREFIX + SDB_KEYSPACE_NAME_MAX];
 
     TRY(sdb__keyspace_check_name(name));
-    if (strncmp(name, "sdb/", 4) == 0 || strncmp(name, "sql/", 4) == 0)
+    if (keyspace_name_is_reserved(name))
         return catalog_refuse("names that begin with sdb/ or sql/ are reserved");
     (void)snprintf(sync_state, sizeof sync_state, SYNC_STATE_PREFIX "%s", name);
     return sdb__keyspace_by_name(db, sync_state) ? catalog_refuse("it has multi-leader sync")

@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "services/replication/archive/store/archive_handle.h"
+#include "index/kv/core/filter_hooks.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/shipping_owner.h"
 
@@ -87,6 +88,7 @@ static sdb_status close_archive(struct log_shipper *shipper)
     sdb__archive_thread_stop(archive, &archive->follow_thread);
     status = sdb__share_close(archive->handle);
     if (status == SDB_OK) return shut_down(archive);
+    sdb__filters_resume(archive->handle);
     if (was_following)
         TRY(sdb__archive_thread_start(archive, &archive->follow_thread,
                                       sdb__archive_follow_thread));

@@ -14,6 +14,7 @@ extern const struct activity attached_writers, sql_view_writers, secret_erasers,
 extern const struct activity slow_committers, long_retriers, lease_holders, name_racers;
 extern const struct activity wait_cancellers, queue_watchers, value_borrowers;
 extern const struct activity memory_rivals;
+extern const struct activity filter_users;
 
 /* Whether the seed turns secure delete on, which rules out compression dictionaries. */
 bool erases_secrets(void);

@@ -5,7 +5,7 @@
 #include "index/kv/core/txn_expiry.h"
 #include "tests/engine/sim/workload/activities.h"
 
-enum { WORKERS_MAX = 43 };
+enum { WORKERS_MAX = 45 };
 
 /* A follower seldom tries to write, or its refused steps would use up the run. */
 enum { FOLLOWER_POLLS = 40 };
@@ -18,6 +18,7 @@ const struct activity *const activities[] = {
     &list_appenders, &quota_keepers,    &keyspace_replacers, &administrators,
     &keyspace_swappers, &format_users,
     &memory_rivals,
+    &filter_users,
     &http_clients,   &number_takers,    &register_users,
     &sql_writers,    &sql_readers,      &schema_changers,    &sql_contenders,
     &attached_writers, &sql_view_writers, &secret_erasers, &blob_users,
