@@ -529,16 +529,18 @@ static const char *verify_cell(struct node n, unsigned i, size_t slots_end, size
 /* Marks the bytes of a cell. False: some are another's. */
 static bool claim(uint64_t *bytes, size_t from, size_t size)
 {
-    while (size) {
-        size_t in = from % 64, part = size < 64 - in ? size : 64 - in;
-        uint64_t bits = (part < 64 ? (UINT64_C(1) << part) - 1 : UINT64_MAX) << in;
+    if (!size) return true;
+    uint64_t *word = bytes + from / 64, *const last = bytes + (from + size - 1) / 64;
+    uint64_t bits = UINT64_MAX << from % 64, taken = 0;
 
-        if (bytes[from / 64] & bits) return false;
-        bytes[from / 64] |= bits;
-        from += part;
-        size -= part;
+    for (; word < last; bits = UINT64_MAX) {
+        taken |= *word & bits;
+        *word++ |= bits;
     }
-    return true;
+    bits &= UINT64_MAX >> (63 - (from + size - 1) % 64);
+    taken |= *word & bits;
+    *word |= bits;
+    return !taken;
 }
 
 /* Do no two cells share a byte? */
