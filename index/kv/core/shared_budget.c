@@ -176,7 +176,9 @@ static void set_share(sdb_memory_budget *budget, struct budget_member *member, u
 
 static bool is_idle(const sdb_memory_budget *budget, const struct budget_member *member)
 {
-    return budget->clock - member->missed_at > budget->bytes / IDLE_BUDGET_DIVISOR;
+    const uint64_t missed_at = member->missed_at; /* first, so that the clock is not behind it */
+
+    return budget->clock - missed_at > budget->bytes / IDLE_BUDGET_DIVISOR;
 }
 
 static bool is_better_donor(const sdb_memory_budget *budget, const struct budget_member *member,
@@ -292,12 +294,11 @@ void sdb__budget_on_pressure(void *context, uint64_t bytes)
     struct budget_member *member = db->budget_member;
 
     if (!member || db->inherited) return;
-    member->missed_at = budget->clock;
+    member->missed_at = atomic_fetch_add(&budget->clock, bytes) + bytes;
     if (atomic_fetch_add(&member->missed_bytes, bytes) + bytes < member->asks_at_bytes ||
         pthread_mutex_trylock(&budget->lock) != 0)
         return;
-    budget->clock += atomic_exchange(&member->missed_bytes, 0);
-    member->missed_at = budget->clock;
+    member->missed_bytes = 0;
     grow(budget, member);
     (void)pthread_mutex_unlock(&budget->lock);
 }
