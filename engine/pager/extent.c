@@ -21,6 +21,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/extent_prefetch.h"
 
 enum { EXTENT_PIECE = 4 * 1024 * 1024, EXTENT_PIECES = 8 };
 
@@ -70,9 +71,11 @@ static sdb_status move(struct pager *p, enum io_kind kind, uint64_t offset, void
     return status;
 }
 
-static sdb_status transfer_sealed(const struct sealed_run *run, enum io_kind kind, uint64_t offset,
-                                  void *memory, size_t size)
+static sdb_status transfer(const struct sealed_run *run, enum io_kind kind, uint64_t offset,
+                           void *memory, size_t size)
 {
+    if (kind == IO_READ && sdb__extent_prefetch_copy(run->context, run->id, offset, memory, size))
+        return SDB_OK;
     return move(run->context, kind, offset, memory, size);
 }
 
@@ -81,7 +84,7 @@ static sdb_status move_data(struct pager *p, enum io_kind kind, const struct ext
                             uint64_t at, void *memory, uint64_t size)
 {
     struct cipher *cipher = sdb__io_cipher(p->options.file);
-    const struct sealed_run run = {transfer_sealed, p, p->options.file, place_offset(extent->place),
+    const struct sealed_run run = {transfer, p, p->options.file, place_offset(extent->place),
                                    place_bytes(extent->place), extent->checksum};
 
     if (kind == IO_READ) {
@@ -89,7 +92,7 @@ static sdb_status move_data(struct pager *p, enum io_kind kind, const struct ext
 
         if (status != SDB_END) return status;
     }
-    if (!cipher) return move(p, kind, run.offset + at, memory, size);
+    if (!cipher) return transfer(&run, kind, run.offset + at, memory, (size_t)size);
     if (kind == IO_WRITE) return cipher->write_run(cipher, &run, at, memory, (size_t)size);
     return cipher->read_run(cipher, &run, at, memory, (size_t)size);
 }

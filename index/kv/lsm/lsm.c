@@ -275,24 +275,50 @@ static sdb_status note_found(void *context, const struct btree_value *value)
     return SDB_OK;
 }
 
+/* True if a search ends at this table: it has the key, lacks the page *out_id, or has failed. */
+static bool ends_search(const struct lsm_table *table, struct bytes key, uint64_t *out_id)
+{
+    bool found = false;
+
+    *out_id = sdb__btree_missing_to_read(&table->tree, key, false);
+    return *out_id != PAGE_NONE ||
+           sdb__btree_get(&table->tree, key, note_found, &found) != SDB_OK || found;
+}
+
+static uint64_t missing_below_top(struct lsm_search *search)
+{
+    const struct lsm_table *table;
+    sdb_status status;
+    uint64_t id;
+
+    search->peeks = true;
+    while ((table = sdb__lsm_next_table(search, UINT64_MAX, &status)) != NULL)
+        if (ends_search(table, search->key, &id)) return id;
+    return search->missing;
+}
+
 uint64_t sdb__lsm_missing(struct lsm *lsm, struct bytes key)
 {
     struct lsm_view *view = sdb__lsm_enter(lsm, NULL);
     struct lsm_search search = lsm_search_of(view, key);
-    const struct lsm_table *table;
-    uint64_t id = PAGE_NONE;
-    sdb_status status;
-    bool found = false;
+    const uint64_t id = missing_below_top(&search);
 
-    search.peeks = true;
-    while (!found && id == PAGE_NONE &&
-           (table = sdb__lsm_next_table(&search, UINT64_MAX, &status)) != NULL) {
-        id = sdb__btree_missing_to_read(&table->tree, key, false);
-        if (id == PAGE_NONE && sdb__btree_get(&table->tree, key, note_found, &found) != SDB_OK)
-            break; /* whoever reads it is told */
-    }
     sdb__lsm_leave(lsm, view);
-    return id == PAGE_NONE ? search.missing : id;
+    return id;
+}
+
+uint64_t sdb__lsm_missing_to_get(struct lsm *lsm, const struct snapshot *snapshot, struct bytes key)
+{
+    struct lsm_view *view = sdb__lsm_enter(lsm, snapshot);
+    struct lsm_search search = lsm_search_of(view, key);
+    const struct lsm_table *top = view->top;
+    uint64_t id;
+
+    if ((top->live && !sdb__live_ask(top->live, search.hash)) || !ends_search(top, key, &id))
+        id = missing_below_top(&search);
+    sdb__lsm_leave(lsm, view);
+    if (id != PAGE_NONE || !atomic_load(&lsm->has_large)) return id;
+    return sdb__btree_missing_to_read(&lsm->large->tree, key, false);
 }
 
 /* ---- the end of views --------------------------------------------------------------------- */

@@ -285,6 +285,19 @@ sdb_status sdb__read_unless_large(sdb_keyspace *keyspace, struct bytes key, uint
     return SDB_OK;
 }
 
+bool sdb__read_find_uncached(sdb_keyspace *keyspace, struct bytes key,
+                             const struct snapshot *snapshot, struct extent *out_extent)
+{
+    struct reading r = {.db = keyspace->db, .key = key, .snapshot = snapshot,
+                        .now_ms = snapshot->now_ms, .range = &(struct value_range){0, SIZE_MAX}};
+    const bool is_uncached =
+        locate(&keyspace, &r) == SDB_OK && r.is_extent && !value_is_pinned(&r.pinned);
+
+    value_unpin(r.db->allocator, &r.pinned);
+    *out_extent = r.extent;
+    return is_uncached;
+}
+
 sdb_status sdb__read_pinned_at(sdb_keyspace *keyspace, const struct btree_expected *place,
                                struct bytes key, const struct snapshot *snapshot, bool omits_large,
                                struct read_value *value, uint64_t *out_expiry)

@@ -49,6 +49,7 @@
 #include "index/kv/core/two_phase.h"
 #include "index/kv/core/txn_base.h"
 #include "index/kv/core/txn_features.h"
+#include "index/kv/read/get_many.h"
 #include "index/kv/txn/priority_wait.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/txn/txn_pool.h"
@@ -109,6 +110,7 @@ static void txn_put(sdb_db *db, sdb_txn *txn, bool may_have_committed)
     if (txn->snapshot_gaps) sdb__gaps_clear(&txn->snapshot_gaps);
     read_value_release(db->allocator, &txn->value, IDLE_VALUE_BYTES);
     read_value_release(db->allocator, &txn->before, IDLE_VALUE_BYTES);
+    if (txn->many) sdb__get_many_release(txn, IDLE_VALUE_BYTES);
     (void)pthread_mutex_lock(&db->snapshot_lock);
     if (txn->has_snapshot) limit = sdb__snapshot_close_locked(db, &txn->snapshot);
     if (txn->numbers) sdb__numbers_end_locked(txn, may_have_committed);

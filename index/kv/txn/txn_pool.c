@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/bloom.h"
+#include "index/kv/read/get_many.h"
 #include "index/kv/read/read.h"
 
 /* Leaves alone the fields of txn_has_ended, which a late call may be reading. */
@@ -30,6 +31,7 @@ static void free_buffers(sdb_txn *txn)
     sdb__reads_done(&txn->reads);
     read_value_release(txn->db->allocator, &txn->value, 0);
     read_value_release(txn->db->allocator, &txn->before, 0);
+    if (txn->many) sdb__get_many_free(txn);
 }
 
 sdb_txn *sdb__txn_new(sdb_db *db)
