@@ -163,6 +163,12 @@ typedef struct bench_engine {
     bench_answer (*read_begin)(bench_session *session);
     void (*read_end)(bench_session *session);
     bench_answer (*get)(bench_session *session, bench_bytes key, bench_bytes *out_value);
+    /*
+     * Gets keys from one snapshot in one call; NULL if the engine has none. It replaces read_begin.
+     * After BENCH_OK, each answer is BENCH_OK or BENCH_END, and the values last until read_end.
+     */
+    bench_answer (*get_many)(bench_session *session, const bench_bytes *keys, size_t count,
+                             bench_bytes *out_values, bench_answer *out_answers);
 
     /* A cursor over one snapshot of everything; not inside read_begin … read_end. */
     bench_answer (*cursor_open)(bench_session *session);

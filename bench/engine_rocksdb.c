@@ -22,9 +22,19 @@ enum { FILTER_BITS = 10, BACKGROUND_JOBS = 2, POLL_US = 10000 };
 struct bench_db {
     rocksdb_optimistictransactiondb_t *transactional; /* owns `db`, unless it is NULL */
     rocksdb_t *db;
+    rocksdb_column_family_handle_t *family; /* the default one, which MultiGet needs */
     rocksdb_options_t *options;
     rocksdb_cache_t *cache;
     rocksdb_writeoptions_t *write_options;
+};
+
+/* The arrays of a MultiGet. */
+struct multi_get {
+    const char **keys;
+    size_t *sizes;
+    rocksdb_pinnableslice_t **values;
+    char **errors;
+    size_t capacity, count; /* `count` values are pinned */
 };
 
 struct bench_session {
@@ -38,6 +48,8 @@ struct bench_session {
     rocksdb_writebatch_t *batch;
     const rocksdb_snapshot_t *snapshot;
     rocksdb_pinnableslice_t *pinned; /* what the last get returned */
+    rocksdb_column_family_handle_t *family;
+    struct multi_get multi;
     rocksdb_iterator_t *iterator;
     bool in_batch;
 };
@@ -69,6 +81,7 @@ static void version(char *out, size_t size)
 
 static void db_free(bench_db *db)
 {
+    if (db->family != NULL) rocksdb_column_family_handle_destroy(db->family);
     if (db->transactional != NULL) {
         rocksdb_optimistictransactiondb_close_base_db(db->db);
         rocksdb_optimistictransactiondb_close(db->transactional);
@@ -99,11 +112,16 @@ static void open_configured(bench_db *db, const bench_setup *setup, char **error
                           "metadata_cache_options={unpartitioned_pinning=kAll;}}", error);
     if (!*error && setup->rocksdb_options) apply_options(db, setup->rocksdb_options, error);
     if (*error) return;
+    const char *name = "default";
+    const rocksdb_options_t *options = db->options;
+
     if (!setup->transactions) {
-        db->db = rocksdb_open(db->options, setup->directory, error);
+        db->db = rocksdb_open_column_families(options, setup->directory, 1, &name, &options,
+                                              &db->family, error);
         return;
     }
-    db->transactional = rocksdb_optimistictransactiondb_open(db->options, setup->directory, error);
+    db->transactional = rocksdb_optimistictransactiondb_open_column_families(
+        options, setup->directory, 1, &name, &options, &db->family, error);
     if (!*error) db->db = rocksdb_optimistictransactiondb_get_base_db(db->transactional);
 }
 
@@ -195,6 +213,7 @@ static bench_answer session_open(bench_db *db, bench_session **out_session)
 
     if (session == NULL) return bench_fail("out of memory");
     session->db = db->db;
+    session->family = db->family;
     session->transactional = db->transactional;
     session->transaction_options = rocksdb_optimistictransaction_options_create();
     session->write_options = db->write_options;
@@ -210,9 +229,22 @@ static void unpin(bench_session *session)
     session->pinned = NULL;
 }
 
+static void free_arrays(struct multi_get *multi)
+{
+    free((void *)multi->keys);
+    free(multi->sizes);
+    free((void *)multi->values);
+    free((void *)multi->errors);
+}
+
 static void read_end(bench_session *session)
 {
+    struct multi_get *multi = &session->multi;
+
     unpin(session);
+    for (; multi->count; multi->count--)
+        if (multi->values[multi->count - 1])
+            rocksdb_pinnableslice_destroy(multi->values[multi->count - 1]);
     if (session->snapshot == NULL) return;
     rocksdb_readoptions_set_snapshot(session->read_options, NULL);
     rocksdb_release_snapshot(session->db, session->snapshot);
@@ -230,6 +262,7 @@ static void session_close(bench_session *session)
     if (session == NULL) return;
     cursor_close(session);
     read_end(session);
+    free_arrays(&session->multi);
     if (session->transaction != NULL) rocksdb_transaction_destroy(session->transaction);
     rocksdb_optimistictransaction_options_destroy(session->transaction_options);
     rocksdb_writebatch_destroy(session->batch);
@@ -342,6 +375,37 @@ static bench_answer get(bench_session *session, bench_bytes key, bench_bytes *ou
     return BENCH_OK;
 }
 
+/* The batched MultiGet, with pinned values. It takes its own snapshot. */
+static bench_answer get_many(bench_session *session, const bench_bytes *keys, size_t count,
+                             bench_bytes *out_values, bench_answer *out_answers)
+{
+    struct multi_get *m = &session->multi;
+    bench_answer answer = BENCH_OK;
+
+    if (count > m->capacity) {
+        free_arrays(m);
+        *m = (struct multi_get){
+            (const char **)calloc(count, sizeof(char *)), calloc(count, sizeof *m->sizes),
+            (rocksdb_pinnableslice_t **)calloc(count, sizeof(rocksdb_pinnableslice_t *)),
+            (char **)calloc(count, sizeof(char *)), count, 0};
+        if (!m->keys || !m->sizes || !m->values || !m->errors) return bench_fail("out of memory");
+    }
+    for (size_t i = 0; i < count; i++) {
+        m->keys[i] = keys[i].data;
+        m->sizes[i] = keys[i].size;
+    }
+    rocksdb_batched_multi_get_cf(session->db, session->read_options, session->family, count,
+                                 m->keys, m->sizes, m->values, m->errors, false);
+    m->count = count;
+    for (size_t i = 0; i < count; i++) {
+        if (m->errors[i]) answer = failed("rocksdb_batched_multi_get_cf", m->errors[i]);
+        out_answers[i] = m->values[i] ? BENCH_OK : BENCH_END;
+        if (m->values[i])
+            out_values[i].data = rocksdb_pinnableslice_value(m->values[i], &out_values[i].size);
+    }
+    return answer;
+}
+
 static bench_answer cursor_open(bench_session *session)
 {
     session->iterator = rocksdb_create_iterator(session->db, session->read_options);
@@ -399,6 +463,7 @@ const bench_engine bench_engine_rocksdb = {
     .read_begin = read_begin,
     .read_end = read_end,
     .get = get,
+    .get_many = get_many,
     .cursor_open = cursor_open,
     .cursor_move = cursor_move,
     .cursor_close = cursor_close,

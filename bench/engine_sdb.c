@@ -35,6 +35,9 @@ struct bench_session {
     unsigned depth;          /* its */
     unsigned char *buffers;  /* depth times capacity bytes, one for each slot */
     sdb_get_result *results; /* depth */
+    sdb_slice *slices;       /* for sdb_get_many: the keys, then the values */
+    sdb_status *statuses;
+    size_t many_capacity; /* in keys */
     size_t capacity;
     unsigned char buffer[]; /* capacity bytes, for sdb_get_copy */
 };
@@ -322,6 +325,8 @@ static void session_close(bench_session *session)
     sdb_cursor_close(session->cursor);
     sdb_txn_abort(session->reader);
     sdb_txn_abort(session->writer);
+    free(session->slices);
+    free(session->statuses);
     free(session);
 }
 
@@ -404,6 +409,31 @@ static bench_answer get(bench_session *session, bench_bytes key, bench_bytes *ou
     return status == SDB_NOTFOUND ? BENCH_END : failed("sdb_get", status);
 }
 
+static bench_answer get_many(bench_session *session, const bench_bytes *keys, size_t count,
+                             bench_bytes *out_values, bench_answer *out_answers)
+{
+    sdb_status status;
+
+    if (count > session->many_capacity) {
+        free(session->slices);
+        free(session->statuses);
+        session->slices = calloc(2 * count, sizeof *session->slices);
+        session->statuses = calloc(count, sizeof *session->statuses);
+        if (!session->slices || !session->statuses) return bench_fail("out of memory");
+        session->many_capacity = count;
+    }
+    for (size_t i = 0; i < count; i++) session->slices[i] = slice(keys[i]);
+    if (read_begin(session) != BENCH_OK) return BENCH_FAILED;
+    status = sdb_get_many(session->reader, session->keyspace, session->slices, count,
+                          session->slices + count, session->statuses);
+    if (status != SDB_OK) return failed("sdb_get_many", status);
+    for (size_t i = 0; i < count; i++) {
+        out_values[i] = bytes_of(session->slices[count + i]);
+        out_answers[i] = session->statuses[i] == SDB_OK ? BENCH_OK : BENCH_END;
+    }
+    return BENCH_OK;
+}
+
 static bench_answer cursor_open(bench_session *session)
 {
     sdb_status status;
@@ -453,7 +483,7 @@ static void cursor_close(bench_session *session)
 /* What both engines are, but for their name and what they make. */
 #define CALLS                                                                                      \
     .can_direct = true, .can_compress = true, .queue = &queue_calls, .version = version,           \
-    .level = level_size, .transaction_begin = transaction_begin,                                   \
+    .level = level_size, .transaction_begin = transaction_begin, .get_many = get_many,             \
     .compressed_entry_max = LEAF_ENTRY_MAX,                                                        \
     .files = "bench.sdb bench.sdb-wal bench.sdb-new", .counters = counters, .merge = merge,        \
     .close = db_close, .checkpoint = settle, .session_open = session_open,                         \

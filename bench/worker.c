@@ -25,6 +25,7 @@
 #include "bench/mix.h"
 #include "bench/work/head_scan.h"
 #include "bench/work/live_read.h"
+#include "bench/work/multi_read.h"
 #include "bench/work/pace.h"
 #include "bench/work/transaction.h"
 
@@ -188,6 +189,7 @@ static bench_answer loop_get(bench_worker *worker)
     uint64_t since = bench_now_ns();
     bench_answer answer = BENCH_OK;
 
+    if (multi && engine->get_many) return bench_worker_read_many(worker);
     for (uint64_t i = worker->from;
          answer == BENCH_OK && bench_worker_continues(worker, worker->done); i++) {
         uint64_t code = bench_job_draw(worker->job, i);

@@ -79,7 +79,7 @@ const bench_workload bench_workloads[] = {
      .checkpoints = true},
     {.name = "readrandom", .text = "read --reads random entries", .kind = BENCH_KIND_GET},
     {.name = "multireadrandom",
-     .text = "read --reads random entries, --batch_size from each snapshot",
+     .text = "read --reads random entries, --batch_size in each call",
      .kind = BENCH_KIND_GET,
      .multi = true},
     {.name = "readmissing",

@@ -56,7 +56,7 @@ typedef struct bench_workload {
     bool backward;  /* SCAN */
     bool whole;     /* SCAN: all entries, whatever --reads is */
     bool heads;     /* SCAN: all entries, but only 8 bytes of each value; repeats for --duration */
-    bool multi;     /* GET, MIXED: a batch of gets has one latency */
+    bool multi;     /* GET, MIXED: a batch is one get_many, and has one latency */
     bool seeks;     /* MIXED: the readers seek */
     bool by_flag;   /* MIX: config->read_percent sets the shares */
     bool levels;    /* STATS: of the levels of an LSM tree */

@@ -118,7 +118,10 @@ def run_once(options: argparse.Namespace, size: str, job: Job, who: Contender,
 def selected(options: argparse.Namespace, size: str, name: str) -> list[Contender]:
     engines = [engine for engine in options.engines
                if options.jobs or engine in published_engines(name, size)]
-    return contenders(name, size, engines, bool(options.previous))
+    # The driver would take a function that the earlier library lacks from the current one.
+    has_previous = bool(options.previous) and (
+        name != "multireadrandom" or hasattr(ctypes.CDLL(str(options.previous)), "sdb_get_many"))
+    return contenders(name, size, engines, has_previous)
 
 
 def run_job(options: argparse.Namespace, size: str, name: str, threads: int) -> Rows:

@@ -68,8 +68,6 @@ static void note_workloads(FILE *notes, const bench_flags *flags)
                    config->nexts);
     if (runs(flags, "fillrandom") && runs(flags, "*read* seek* mix*"))
         bench_note(notes, "fillrandom takes each key once per pass; db_bench omits some keys");
-    if (runs(flags, "multiread*"))
-        bench_note(notes, "multireadrandom reads a batch key by key, from one snapshot");
     if (runs(flags, "mixgraph") && config->graph.put_ratio > 0)
         bench_note(notes, "mixgraph puts values of --value_size bytes; db_bench varies the size");
     if (runs(flags, "compact[01]"))
