@@ -132,11 +132,8 @@ static sdb_status drop_keyspace(struct session *s, struct wire_reader *in)
     return sdb_keyspace_drop(keyspace);
 }
 
-static sdb_status look_up(struct session *s, sdb_keyspace *keyspace, sdb_slice key, bool as_text)
+static sdb_status put_result(struct session *s, sdb_status status, sdb_slice value, bool as_text)
 {
-    sdb_slice value;
-    const sdb_status status = sdb_get(s->txn, keyspace, key, &value);
-
     if (status != SDB_OK) return put_if_found(s, status, 0);
     put_stored(s, value, as_text);
     return SDB_OK;
@@ -146,24 +143,33 @@ static sdb_status look_up(struct session *s, sdb_keyspace *keyspace, sdb_slice k
 static sdb_status get_value(struct session *s, struct wire_reader *in)
 {
     sdb_keyspace *keyspace;
-    sdb_slice key;
+    sdb_slice value = {NULL, 0};
+    sdb_status status;
 
     PROPAGATE(take_keyspace(s, in, &keyspace));
-    key = take_bytes(in);
-    return look_up(s, keyspace, key, take_flag(in));
+    status = sdb_get(s->txn, keyspace, take_bytes(in), &value);
+    return put_result(s, status, value, take_flag(in));
 }
 
 /* name, as text, keys... -> each value or NULL... */
 static sdb_status get_values(struct session *s, struct wire_reader *in)
 {
+    enum { KEYS_PER_CALL = 64 };
+    sdb_slice keys[KEYS_PER_CALL], values[KEYS_PER_CALL];
+    sdb_status statuses[KEYS_PER_CALL];
     sdb_keyspace *keyspace;
     bool as_text;
 
     PROPAGATE(take_keyspace(s, in, &keyspace));
     as_text = take_flag(in);
     while (in->at < in->end && !s->reply.bytes.is_short) {
+        size_t count = 0;
+
         if (s->is_cancelled(s)) return sdb_call_fail(NULL, SDB_CANCELLED, "interrupted");
-        PROPAGATE(look_up(s, keyspace, take_bytes(in), as_text));
+        while (in->at < in->end && count < KEYS_PER_CALL) keys[count++] = take_bytes(in);
+        PROPAGATE(sdb_get_many(s->txn, keyspace, keys, count, values, statuses));
+        for (size_t i = 0; i < count; i++)
+            PROPAGATE(put_result(s, statuses[i], values[i], as_text));
     }
     put_tag(&s->reply, TAG_END);
     return SDB_OK;

@@ -294,16 +294,22 @@ struct lookups {
 
 static sdb_status get_values(const struct bridge_scope *scope, void *context)
 {
+    enum { KEYS_PER_CALL = 64 };
     struct lookups *l = context;
+    sdb_slice values[KEYS_PER_CALL];
+    sdb_status statuses[KEYS_PER_CALL];
     uint64_t ttl_ms;
 
-    for (Py_ssize_t i = 0; i < l->count; i++) {
-        sdb_slice value;
-        sdb_status status = sdb_get(scope->txn, l->keyspace, l->keys[i], &value);
+    for (size_t first = 0, count; first < (size_t)l->count; first += count) {
+        count = (size_t)l->count - first < KEYS_PER_CALL ? (size_t)l->count - first : KEYS_PER_CALL;
+        sdb_status status =
+            sdb_get_many(scope->txn, l->keyspace, l->keys + first, count, values, statuses);
 
-        l->is_found[i] = (char)(status == SDB_OK);
-        if (status == SDB_OK) status = slices_add(&l->values, value);
-        if (status < 0) return status;
+        for (size_t i = 0; i < count && status == SDB_OK; i++) {
+            l->is_found[first + i] = (char)(statuses[i] == SDB_OK);
+            if (statuses[i] == SDB_OK) status = slices_add(&l->values, values[i]);
+        }
+        if (status != SDB_OK) return status;
     }
     return l->values.size ? SDB_OK : sdb_keyspace_ttl(l->keyspace, &ttl_ms); /* is it dropped? */
 }

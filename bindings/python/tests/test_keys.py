@@ -47,6 +47,7 @@ class KeyTest(DatabaseTest):
         space.update(a="é", b="")
         self.assertEqual(space.get_many(["b", "x", b"a", "a"], 0), ["", 0, "é", "é"])
         self.assertEqual(space.get_many([]), [])
+        self.assertEqual(space.get_many(["a", "x", "b"] * 50), ["é", None, ""] * 50)
         self.assertRaises(TypeError, space.get_many, "ab")
         space.drop()
         self.assertRaisesRegex(sdb.OperationalError, "dropped", space.get_many, ["a"])
