@@ -5,7 +5,7 @@
 #include "index/kv/core/txn_expiry.h"
 #include "tests/engine/sim/workload/range_model.h"
 
-enum { WALK_MOVES = 24 };
+enum { WALK_MOVES = 24, MANY_KEYS_MAX = 16 };
 
 /*
  * A renewal may hold the expiry clock back. A follower may then show its leader's time, and already
@@ -56,7 +56,29 @@ static void compare(const struct range_view *view, const char *how, unsigned ind
         value ? value_id(*value) : 0, value ? value->size : 0);
 }
 
-bool check_get(const struct range_view *view, unsigned index)
+/* Gets `index` among random keys, which may repeat. */
+static bool check_get_many(const struct range_view *view, unsigned index)
+{
+    const unsigned count = 1 + (unsigned)sim_below(MANY_KEYS_MAX), at = (unsigned)sim_below(count);
+    unsigned indexes[MANY_KEYS_MAX];
+    struct key rooms[MANY_KEYS_MAX];
+    sdb_slice keys[MANY_KEYS_MAX], values[MANY_KEYS_MAX];
+    sdb_status statuses[MANY_KEYS_MAX];
+
+    for (unsigned i = 0; i < count; i++) {
+        indexes[i] = i == at ? index : (unsigned)sim_below(view->model->key_count);
+        keys[i] = range_key(view->model, view->range, indexes[i], &rooms[i]);
+    }
+    if (READ(view->client,
+             sdb_get_many(view->txn, view->keyspace, keys, count, values, statuses)) != SDB_OK)
+        return false;
+    for (unsigned i = 0; i < count; i++)
+        compare(view, "sdb_get_many", indexes[i], statuses[i] == SDB_OK ? &values[i] : NULL);
+    sim_count("gets of many keys");
+    return true;
+}
+
+static bool check_one_get(const struct range_view *view, unsigned index)
 {
     struct key room;
     const sdb_slice key = range_key(view->model, view->range, index, &room);
@@ -73,6 +95,11 @@ bool check_get(const struct range_view *view, unsigned index)
         sim_fail("%s: key %u in range %u has another expiry", view->client->name, index,
                  view->range);
     return true;
+}
+
+bool check_get(const struct range_view *view, unsigned index)
+{
+    return (sim_one_in(3) ? check_get_many : check_one_get)(view, index);
 }
 
 /* ---- cursors over the keys from `first` to before `end` ---- */
