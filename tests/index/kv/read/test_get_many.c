@@ -117,7 +117,7 @@ static void create(int variant, struct io *disk)
     options.durability = SDB_DURABILITY_NONE;
     options.encryption_key = encryption_key;
     options.direct_io = (variant & DIRECT) != 0;
-    options.lsm_memory_bytes = 256 * KIB;
+    options.lsm_memory_bytes = UINT64_C(256) * KIB;
     reopen();
     kind.engine = variant & LSM ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE;
     kind.compression = variant & COMPRESSED ? SDB_COMPRESSION_ZSTD : SDB_COMPRESSION_NONE;
@@ -241,7 +241,7 @@ START_TEST(works_on_a_real_file_mapped_in_a_named_snapshot_and_in_a_guest)
     check_batches(db);
     OK(sdb_snapshot_make(db, "then"));
     options.flags = SDB_OPEN_SHARED;
-    options.mmap_bytes = 64 * MIB;
+    options.mmap_bytes = UINT64_C(64) * MIB;
     reopen();
     check_batches(db);
     OK(sdb_snapshot_open(db, "then", &other));
@@ -411,7 +411,7 @@ static unsigned count_submissions(unsigned first, bool is_loop)
 START_TEST(reads_pages_and_large_values_together)
 {
     create(_i, counting_disk());
-    options.cache_bytes = 4 * MIB;
+    options.cache_bytes = UINT64_C(4) * MIB;
     for (unsigned first = 200; first < 204; first += 3) { /* large values, then small ones */
         reopen();
         uint64_t bytes = kv_stats(db).bytes_read;
@@ -422,11 +422,30 @@ START_TEST(reads_pages_and_large_values_together)
         bytes = kv_stats(db).bytes_read;
         ck_assert_uint_ge(in_loop, 16);
         ck_assert_uint_le(count_submissions(first, false), _i & LSM ? 8 : 4);
-        ck_assert_uint_le(kv_stats(db).bytes_read - bytes, loop_bytes + 4 * PAGE);
+        ck_assert_uint_le(kv_stats(db).bytes_read - bytes, loop_bytes + UINT64_C(4) * PAGE);
     }
     ck_assert_uint_eq(count_submissions(203, false), 0);
     /* After cached keys, the first miss is read alone. */
     ck_assert_uint_le(count_submissions(303, false), _i & LSM ? 6 : 2);
+    destroy();
+}
+END_TEST
+
+START_TEST(little_is_prefetched_from_the_kernels_cache)
+{
+    create(0, NULL);
+    sdb_txn *txn = kv_begin(db, SDB_TXN_READ);
+
+    check_batch(txn, rows, BATCH_MAX - 1); /* now the kernel has the file */
+    const sdb_stats before = kv_stats(db);
+
+    OK(sdb_get_many(txn, rows, keys, BATCH_MAX - 1, values, statuses));
+    const sdb_stats after = kv_stats(db);
+
+    ck_assert_uint_gt(after.pages_read_ahead, before.pages_read_ahead);
+    ck_assert_uint_lt(after.pages_read_ahead - before.pages_read_ahead,
+                      (after.page_misses - before.page_misses) / 2);
+    sdb_txn_abort(txn);
     destroy();
 }
 END_TEST
@@ -450,6 +469,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_failed_prefetch_is_repeated_and_a_failed_get_is_reported, 0, 2);
     tcase_add_test(tcase, a_damaged_large_value_is_reported);
     tcase_add_loop_test(tcase, reads_pages_and_large_values_together, 0, VARIANTS);
+    tcase_add_test(tcase, little_is_prefetched_from_the_kernels_cache);
     suite_add_tcase(suite, tcase);
     return kv_main(suite);
 }
