@@ -255,8 +255,6 @@ void sdb__pool_discard_frames(struct pager *p, uint32_t first, uint32_t count)
 /* Sets one of the two limits of the budget. */
 static void set_size(struct pager *p, uint64_t *limit, uint64_t bytes)
 {
-    const uint64_t extent_bytes = p->extents.bytes;
-
     (void)pthread_mutex_lock(&p->pool_lock);
     *limit = bytes;
     if (frames_for(p, p->wanted_bytes) > p->frame_count)
@@ -264,8 +262,6 @@ static void set_size(struct pager *p, uint64_t *limit, uint64_t bytes)
     set_budget(p);
     sdb__pool_fit_locked(p);
     (void)pthread_mutex_unlock(&p->pool_lock);
-    /* Unlike frames, cached extents are on the heap, which keeps what is freed. */
-    if (p->extents.bytes < extent_bytes) sdb__mem_trim(p->allocator);
 }
 
 void sdb__pager_resize(struct pager *p, uint64_t cache_bytes)
@@ -273,8 +269,11 @@ void sdb__pager_resize(struct pager *p, uint64_t cache_bytes)
     const struct pager_options *o = &p->options;
     const uint64_t most = o->cache_most_bytes > o->cache_bytes ? o->cache_most_bytes
                                                                : o->cache_bytes;
+    const uint64_t extent_bytes = p->extents.bytes;
 
     set_size(p, &p->wanted_bytes, cache_bytes < most ? cache_bytes : most);
+    /* Unlike frames, cached extents are on the heap, which keeps what is freed. */
+    if (p->extents.bytes < extent_bytes) sdb__mem_trim(p->allocator);
 }
 
 void sdb__pager_set_share(struct pager *p, uint64_t bytes)
@@ -290,6 +289,15 @@ uint64_t sdb__pager_least_bytes(struct pager *p)
 {
     return p->other_bytes + p->lent_bytes + frame_table_bytes(p) +
            POOL_FRAMES_LEAST * frame_cost(p);
+}
+
+uint64_t sdb__pager_excess_bytes(struct pager *p)
+{
+    (void)pthread_mutex_lock(&p->pool_lock);
+    const uint32_t live = frames_live(p), limit = p->frame_limit;
+
+    (void)pthread_mutex_unlock(&p->pool_lock);
+    return live > limit ? (live - limit) * frame_cost(p) : 0;
 }
 
 uint64_t sdb__pager_frame_address_bytes(struct pager *p)

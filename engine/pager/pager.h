@@ -413,6 +413,8 @@ void sdb__pager_set_share(struct pager *pager, uint64_t bytes);
 enum { PAGER_FRAMES_MIN = 64 };
 /* The memory that remains however small the budget is. */
 uint64_t sdb__pager_least_bytes(struct pager *pager);
+/* The frames beyond the budget, whose pages are in use or could not be written. */
+uint64_t sdb__pager_excess_bytes(struct pager *pager);
 /* The address space of the frames, which a smaller budget does not give back. */
 uint64_t sdb__pager_frame_address_bytes(struct pager *pager);
 /* Frees the buffers for compression and encryption that are kept for reuse. */

@@ -45,8 +45,8 @@ typedef void (*sdb_listener_fn)(void *context, const sdb_activity *activity);
 /*
  * Adds a listener, until it is removed or sdb_close returns. If the handle has recovered the
  * database, that is reported during this call. A job that keeps failing with the same status is
- * reported once, until it succeeds or a listener is added. In a shared database the process that
- * does the work gets the report, and that is normally the owner.
+ * reported once until it succeeds, and perhaps again when a callback is added. In a shared database
+ * the process that does the work gets the report, and that is normally the owner.
  *
  * SDB_EXISTS: the handle has this function with this context. SDB_LIMIT: it has SDB_LISTENERS_MAX.
  */

@@ -62,8 +62,8 @@ typedef struct sdb_background_error {
 } sdb_background_error;
 
 /*
- * Runs on the thread that did the work, which may hold locks. It should return quickly, and must
- * not call sdb. A listener (sdb/listener.h) gets the same errors, and also the work that succeeds.
+ * Runs on the thread that did the work, which may hold locks, and perhaps on several at once. It
+ * should return quickly, and must not call sdb. See also sdb/listener.h.
  */
 typedef void (*sdb_background_error_fn)(void *context, const sdb_background_error *error);
 

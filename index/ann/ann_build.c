@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "index/ann/ann_rowset.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/shared_budget.h"
 
 enum { SAMPLE_CACHE_SHARE = 4, SAMPLE_PER_PARTITION = 128, SAMPLE_CODES_MAX = 1 << 28 };
 
@@ -184,7 +185,9 @@ static sdb_status run_builder(struct ann_builder *b)
 sdb_status sdb__ann_build(struct ann *ann, sdb_txn *txn, const struct ann_rows *rows)
 {
     const sdb_allocator *a = ann->store.allocator;
-    const uint64_t budget = sdb__db_options(ann->store.model->db)->cache_bytes / SAMPLE_CACHE_SHARE;
+    const sdb_db *db = ann->store.model->db;
+    const uint64_t budget =
+        sdb__budget_part(db, sdb__db_options(db)->cache_bytes) / SAMPLE_CACHE_SHARE;
     const uint64_t capacity = 1 + budget / (ann->store.shape.code_bytes + sizeof(int64_t));
     struct ann_builder b = {.ann = ann, .txn = txn, .rows = rows};
     sdb_status status;

@@ -125,9 +125,14 @@ sdb_status sdb__writer_delete_chunks(struct writer *w, sdb_slice key)
 sdb_status sdb__writer_delete_all_chunks(struct writer *w)
 {
     sdb_keyspace *chunks = sdb__writer_chunks(w);
-    uint64_t count = 0;
-    const sdb_status status = chunks ? sdb_count(writer_txn(w), chunks, NULL, &count) : SDB_OK;
+    sdb_cursor *cursor;
+    sdb_slice key;
+    sdb_status status = chunks ? sdb_cursor_open(writer_txn(w), chunks, NULL, &cursor) : SDB_END;
 
-    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
-    return count ? sdb_del_range(writer_txn(w), chunks, NULL) : SDB_OK;
+    if (status == SDB_OK) {
+        status = sdb_cursor_first(cursor, &key, NULL);
+        sdb_cursor_close(cursor);
+    }
+    if (status == SDB_END || status == SDB_NOTFOUND) return SDB_OK;
+    return status == SDB_OK ? sdb_del_range(writer_txn(w), chunks, NULL) : status;
 }

@@ -52,7 +52,7 @@ sdb_status sdb_listener_add(sdb_db *db, sdb_listener_fn fn, void *context)
         status = FAIL(SDB_LIMIT, "%s has the maximum of %d listeners", db->path, SDB_LISTENERS_MAX);
     } else {
         all->items[all->count++] = (struct activity_listener){fn, context};
-        forget_errors(all);
+        if (!all->on_error) forget_errors(all);
         if (all->recovery.kind == SDB_ACTIVITY_RECOVERY) fn(context, &all->recovery);
     }
     (void)pthread_mutex_unlock(&all->lock);
@@ -82,8 +82,8 @@ sdb_status sdb_on_background_error(sdb_db *db, sdb_background_error_fn fn, void 
     const bool is_taken = all->on_error != NULL;
 
     if (!is_taken) {
-        all->on_error = fn;
         all->error_context = context;
+        all->on_error = fn;
         forget_errors(all);
     }
     (void)pthread_mutex_unlock(&all->lock);
@@ -97,11 +97,14 @@ void sdb__listeners_notify(sdb_db *db, sdb_activity activity)
     struct listeners *all = &handle->listeners;
 
     assert((activity.kind == SDB_ACTIVITY_ERROR) == (activity.error != NULL));
+    const sdb_background_error_fn on_error = all->on_error;
+
+    if (activity.error && on_error) on_error(all->error_context, activity.error);
+    if (!all->count && activity.kind != SDB_ACTIVITY_RECOVERY) return;
     activity.path = handle->path;
     sdb__status_aside_begin();
     (void)pthread_mutex_lock(&all->lock);
     if (activity.kind == SDB_ACTIVITY_RECOVERY) all->recovery = activity;
-    if (activity.error && all->on_error) all->on_error(all->error_context, activity.error);
     for (unsigned i = 0; i < all->count; i++) all->items[i].fn(all->items[i].context, &activity);
     (void)pthread_mutex_unlock(&all->lock);
     sdb__status_aside_end();

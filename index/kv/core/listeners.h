@@ -11,14 +11,14 @@
 enum { BACKGROUND_JOBS_MAX = 16 };
 
 struct listeners {
-    pthread_mutex_t lock; /* is held during the callbacks, and taken after all other locks */
+    pthread_mutex_t lock; /* is held during a listener, and taken after all other locks */
     struct activity_listener {
         sdb_listener_fn fn;
         void *context;
     } items[SDB_LISTENERS_MAX];
-    unsigned count;
-    sdb_background_error_fn on_error; /* sdb_on_background_error, or NULL */
-    void *error_context;
+    _Atomic unsigned count;
+    _Atomic sdb_background_error_fn on_error; /* is set once, and called without the lock */
+    void *error_context;                      /* is set before it */
     sdb_activity recovery; /* the last one, if its kind is SDB_ACTIVITY_RECOVERY */
     _Atomic int last_status[BACKGROUND_JOBS_MAX]; /* of each sdb_background_job */
     _Atomic bool was_fatal;

@@ -35,6 +35,8 @@ enum {
     STEP_BYTES_MAX = 4 << 20,
     STEPS_PER_SHARE = 8,
     STEPS_AFTER_REFUSAL = 8, /* that a member misses before it asks again */
+    TRIM_BUDGET_DIVISOR = 8,
+    PART_BUDGET_DIVISOR = 16,
     IDLE_BUDGET_DIVISOR = 4  /* a member is idle once others have missed that part of the budget */
 };
 
@@ -58,6 +60,7 @@ struct sdb_memory_budget {
     pthread_mutex_t lock;
     struct budget_member *members;
     uint64_t assigned, reclaimed;
+    uint64_t trimmed_at; /* `reclaimed` when the heap was last trimmed */
 };
 
 static uint64_t lesser_size(uint64_t a, uint64_t b)
@@ -115,6 +118,14 @@ uint64_t sdb__budget_bytes(const sdb_memory_budget *budget)
     return budget->bytes;
 }
 
+uint64_t sdb__budget_part(const sdb_db *db, uint64_t usual)
+{
+    const sdb_memory_budget *budget = db->options.memory_budget;
+
+    return budget ? sdb__memory_share(budget->bytes, db->options.cache_bytes, PART_BUDGET_DIVISOR)
+                  : usual;
+}
+
 /* A member that is being opened may have no pager yet, and one that has failed must not write. */
 static bool can_shrink(const struct budget_member *member)
 {
@@ -123,7 +134,9 @@ static bool can_shrink(const struct budget_member *member)
 
 static uint64_t least_share(const struct budget_member *member)
 {
-    return sdb__pager_least_bytes(member->db->pager);
+    const uint64_t bytes = sdb__pager_least_bytes(member->db->pager);
+
+    return sdb__model_caches_bytes(member->db) ? 2 * bytes : bytes; /* they take up to half */
 }
 
 sdb_status sdb_memory_budget_stat(sdb_memory_budget *budget, sdb_memory_budget_stats *out_stats)
@@ -203,6 +216,29 @@ static struct budget_member *find_donor(sdb_memory_budget *budget,
     return best;
 }
 
+/* False if it has kept pages that are in use or cannot be written, as on a full disk. */
+static bool shrink_donor(sdb_memory_budget *budget, struct budget_member *donor, uint64_t bytes)
+{
+    struct pager *pager = donor->db->pager;
+    const uint64_t share = donor->share;
+
+    set_share(budget, donor, share - bytes);
+    const uint64_t kept = lesser_size(sdb__pager_excess_bytes(pager), bytes);
+
+    if (kept && !MUTANT(kept_pages_reassigned)) {
+        set_share(budget, donor, share - bytes + kept);
+        donor->missed_at = budget->clock; /* so that the next taker tries another one */
+    }
+    if (donor->share <= least_share(donor) + STEP_BYTES_MIN) sdb__pager_free_spares(pager);
+    budget->reclaimed += share - donor->share;
+    /* Large values and the models' caches are on the heap, which keeps what is freed. */
+    if (budget->reclaimed - budget->trimmed_at > budget->bytes / TRIM_BUDGET_DIVISOR) {
+        budget->trimmed_at = budget->reclaimed;
+        sdb__mem_trim(donor->db->allocator);
+    }
+    return !kept;
+}
+
 /* Shrinks other members until `bytes` are unassigned, or none can give. Returns how many are. */
 static uint64_t reclaim(sdb_memory_budget *budget, const struct budget_member *taker,
                         uint64_t bytes, uint64_t fair_share)
@@ -217,10 +253,7 @@ static uint64_t reclaim(sdb_memory_budget *budget, const struct budget_member *t
         if (share <= kept) break; /* it has changed since it was chosen */
         const uint64_t taken = lesser_size(share - kept, budget->assigned + bytes - budget->bytes);
 
-        set_share(budget, donor, share - taken);
-        budget->reclaimed += taken;
-        if (share - taken <= least_share(donor) + STEP_BYTES_MIN)
-            sdb__pager_free_spares(donor->db->pager);
+        if (!shrink_donor(budget, donor, taken)) break;
     }
     return budget->bytes - lesser_size(budget->assigned, budget->bytes);
 }

@@ -3,7 +3,7 @@
  * shared_budget.h: how a handle takes part in a memory budget (sdb/memory_budget.h).
  *
  * A handle that has a pager of its own is a *member*. Its *share* is the memory of its caches.
- * Except for sdb__budget_join, these functions do nothing to a handle that is no member.
+ * The functions after sdb__budget_join do nothing to a handle that is no member.
  */
 #ifndef SDB_INDEX_KV_CORE_SHARED_BUDGET_H
 #define SDB_INDEX_KV_CORE_SHARED_BUDGET_H
@@ -13,6 +13,11 @@
 /* Keeps a budget alive until sdb_memory_budget_free. NULL is allowed. */
 void sdb__budget_retain(sdb_memory_budget *budget);
 uint64_t sdb__budget_bytes(const sdb_memory_budget *budget);
+/*
+ * The cache size from which to derive a size that cannot follow the share later: 1/16 of the
+ * handle's budget, or `usual` if it has none. It may be a guest.
+ */
+uint64_t sdb__budget_part(const sdb_db *db, uint64_t usual);
 
 /* Makes a handle a member of options.memory_budget, if it has one, before its pager is opened. */
 SDB_MUST_USE sdb_status sdb__budget_join(sdb_db *db);

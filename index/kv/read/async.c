@@ -21,6 +21,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/read.h"
+#include "index/kv/core/shared_budget.h"
 
 enum { HERE_MOST = 8, BUSY_MOST = 64, PAUSE_NS = 20000, SENTENCE = 512 };
 
@@ -218,7 +219,7 @@ sdb_status sdb_get_queue_open(sdb_db *db, unsigned depth, sdb_get_queue **out_qu
     }
     q->db = db;
     q->depth = depth;
-    frames = sdb__cache_bytes(db) / sdb__pager_page_size(db->pager);
+    frames = sdb__budget_part(db, sdb__cache_bytes(db)) / sdb__pager_page_size(db->pager);
     q->flight_most = frames / 8 < depth ? (unsigned)(frames / 8) : depth;
     if (q->flight_most == 0) q->flight_most = 1;
     for (unsigned i = 0; i < depth; i++) append(&q->idle, &q->gets[i]);

@@ -23,6 +23,7 @@
 #include "index/kv/core/database.h"
 #include "index/kv/core/range_lock.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/shared_budget.h"
 
 enum { CACHE_SHARE = 2 * SDB_SNAPSHOTS_OPEN_MAX, BASE_TRIES_MAX = 5 };
 
@@ -182,7 +183,7 @@ static sdb_status new_snapshot_view(sdb_db *db, uint64_t cache_bytes, sdb_db **o
 /* SDB_END if `db` is a guest. If it becomes one, the view keeps its engine readable. */
 static sdb_status open_named_view(sdb_db *db, const char *name, sdb_db **out_db)
 {
-    const uint64_t cache_bytes = sdb__cache_bytes(db) / CACHE_SHARE;
+    const uint64_t cache_bytes = sdb__budget_part(db, sdb__cache_bytes(db)) / CACHE_SHARE;
     sdb_db *view = NULL;
     sdb_status status = new_snapshot_view(db, cache_bytes, &view);
 
@@ -205,7 +206,7 @@ static sdb_status open_named_view(sdb_db *db, const char *name, sdb_db **out_db)
 static sdb_status open_through_base(sdb_db *db, const char *name, sdb_db **out_db)
 {
     sdb_db *base = NULL;
-    sdb_status status = new_snapshot_view(db, db->options.cache_bytes, &base);
+    sdb_status status = new_snapshot_view(db, sdb__budget_part(db, db->options.cache_bytes), &base);
 
     if (status == SDB_OK) {
         const struct pager_options options = sdb__db_pager_options(base);

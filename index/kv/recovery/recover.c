@@ -293,7 +293,7 @@ static sdb_status log_trouble(sdb_db *db, sdb_status status)
 sdb_status sdb__replay(sdb_db *db, struct replay *what)
 {
     struct recovery r = {.db = db, .what = what, .last_commit = db->last_commit};
-    uint64_t limit = db->options.cache_bytes / 8;
+    uint64_t limit = sdb__cache_bytes(db) / 8;
     sdb_status status;
 
     what->end_lsn = what->from_lsn;

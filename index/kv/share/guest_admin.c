@@ -10,6 +10,7 @@
 #include "index/kv/core/unlock.h"
 #include "index/kv/recovery/backup.h"
 #include "index/kv/share/share_guest.h"
+#include "index/kv/core/shared_budget.h"
 
 /* ---- the catalog -------------------------------------------------------------------------- */
 
@@ -233,6 +234,8 @@ static sdb_status open_file_view(sdb_db *db, bool needs_log, struct file_view *v
     options.flags = SDB_OPEN_READONLY | (options.flags & SDB_OPEN_NO_THREADS);
     options.archive_folder = NULL;
     options.progress = NULL;
+    options.cache_bytes = sdb__budget_part(db, options.cache_bytes);
+    options.memory_budget = NULL; /* which could refuse it */
     TRY(sdb__db_new(db->path, &options, &view->checkpoint));
     view->db = view->checkpoint;
     TRY(open_view(db, view->checkpoint));

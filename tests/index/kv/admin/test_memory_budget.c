@@ -211,6 +211,27 @@ START_TEST(a_failed_database_is_not_written_to)
 }
 END_TEST
 
+START_TEST(pages_that_cannot_be_written_keep_their_memory)
+{
+    struct io *io = kv_disk(1);
+    struct tenant *stuck = &tenants[0];
+
+    make_budget(8);
+    *stuck = (struct tenant){kv_open(io, &options), .value_size = SMALL};
+    stuck->keyspace = kv_keyspace(stuck->db, "k");
+    write_tenant(stuck, (size_t)2 * MIB);
+    sdb__sim_set_faults(io, &(struct sim_faults){.full = 65536});
+    write_tenant(open_tenant(1, SDB_ENGINE_BTREE, SMALL), (size_t)12 * MIB);
+    ck_assert_uint_gt(cached_bytes(stuck), (uint64_t)2 * MIB);
+    expect_within_budget();
+    sdb__sim_set_faults(io, &(struct sim_faults){0});
+    read_tenant(stuck, 1);
+    OK(sdb_close(stuck->db));
+    stuck->db = NULL;
+    sdb__io_free(io);
+}
+END_TEST
+
 START_TEST(a_guest_joins_when_it_takes_over)
 {
     make_budget(2);
@@ -309,6 +330,7 @@ int main(void)
     tcase_add_test(cases, cache_bytes_limits_a_share);
     tcase_add_test(cases, a_full_budget_refuses_another_database);
     tcase_add_test(cases, a_failed_database_is_not_written_to);
+    tcase_add_test(cases, pages_that_cannot_be_written_keep_their_memory);
     tcase_add_test(cases, a_guest_joins_when_it_takes_over);
     tcase_add_test(cases, an_attached_database_joins);
     tcase_add_test(cases, a_forked_child_leaves_the_parents_databases_alone);
