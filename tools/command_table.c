@@ -7,7 +7,7 @@
 #include "tools/commands/commands.h"
 #include "tools/common/tool_feature.h"
 
-#define ACCEPT_BYTES (ACCEPT(HEX) | ACCEPT(BASE64))
+#define ACCEPT_BYTES (ACCEPT(HEX) | ACCEPT(BASE64) | ACCEPT(TUPLE))
 
 static const char bytes_details[] =
     "KEY and VALUE are literal text. @NAME reads raw bytes from a file, and - from standard\n"
@@ -105,8 +105,8 @@ static const char snapshot_details[] =
 static const struct command kv_subcommands[] = {
     {"kv get", "FILE KEYSPACE KEY",
      "Print the value of a key",
-     bytes_details, ACCEPT_BYTES | ACCEPT(RAW) | ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT),
-     3, 3, cmd_kv_get},
+     bytes_details, ACCEPT_BYTES | ACCEPT(COUNTER) | ACCEPT(RAW) | ACCEPT(JSON) | ACCEPT_READING |
+     ACCEPT(SNAPSHOT), 3, 3, cmd_kv_get},
     {"kv put", "FILE KEYSPACE KEY VALUE",
      "Set a key, creating the file and keyspace if needed",
      bytes_details, ACCEPT(ENGINE) | ACCEPT(COMPRESSION) | ACCEPT(TTL) | ACCEPT_BYTES |
@@ -131,7 +131,8 @@ static const struct command kv_subcommands[] = {
     {"kv scan", "FILE KEYSPACE",
      "Print entries in key order, one per line",
      bytes_details, ACCEPT_RANGE | ACCEPT(REVERSE) | ACCEPT(LIMIT) | ACCEPT(KEYS) | ACCEPT_BYTES |
-     ACCEPT(RAW) | ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 2, cmd_kv_scan},
+     ACCEPT(COUNTER) | ACCEPT(RAW) | ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 2,
+     cmd_kv_scan},
     {"kv count", "FILE KEYSPACE",
      "Count entries",
      bytes_details, ACCEPT_RANGE | ACCEPT(APPROX) | ACCEPT_BYTES | ACCEPT(JSON) |

@@ -24,7 +24,7 @@
 struct kv {
     struct tool *tool;
     const struct args *args;
-    enum data_form form;
+    struct data_forms forms;
     const char *keyspace_name;
     struct bytebuf key, value, prefix, from, to;
     bool stdin_taken;
@@ -65,25 +65,15 @@ static int read_file(struct kv *kv, const char *path, struct bytebuf *out)
 }
 
 /* The bytes that an operand or option stands for. */
-static int take_bytes(struct kv *kv, const struct word *word, struct bytebuf *out)
+static int take_bytes(struct kv *kv, enum data_form form, const struct word *word,
+                      struct bytebuf *out)
 {
     const char *text = word->text;
-    bool good = true;
 
     if (strcmp(text, "-") == 0) return read_file(kv, text, out);
     if (text[0] == '@' && text[1] != '@') return read_file(kv, text + 1, out);
     if (text[0] == '@') text++;
-    if (kv->form == DATA_HEX)
-        good = encode_from_hex(out, text, strlen(text));
-    else if (kv->form == DATA_BASE64)
-        good = encode_from_base64(out, text, strlen(text));
-    else
-        bytebuf_add_text(out, text);
-    if (!good)
-        return tool_misuse(kv->tool, "'%s' is not %s", text,
-                           kv->form == DATA_HEX ? "valid hex; use two digits per byte"
-                                                : "base64");
-    return out->failed ? tool_fail(kv->tool, "out of memory") : STATUS_DONE;
+    return data_decode(kv->tool, form, &(struct word){text, strlen(text), false}, out);
 }
 
 /* Opens the keyspace, or makes it as the options say. */
@@ -112,12 +102,12 @@ static int kv_begin(struct kv *kv, struct tool *tool, const struct args *args,
         return tool_misuse(tool, "--hex and --base64 cannot be used together");
     if (args_has(args, OPTION_RAW) && args_has(args, OPTION_JSON))
         return tool_misuse(tool, "--raw and --json cannot be used together");
-    if (args_has(args, OPTION_HEX)) kv->form = DATA_HEX;
-    if (args_has(args, OPTION_BASE64)) kv->form = DATA_BASE64;
+    kv->forms = data_forms_of(args);
     done = args_opening(tool, args);
     if (!done && access != TOOL_READ) done = data_check_writable(tool, args, kv->keyspace_name);
-    if (!done && args->count > 2) done = take_bytes(kv, &args->operand[2], &kv->key);
-    if (!done && args->count > 3) done = take_bytes(kv, &args->operand[last], &kv->value);
+    if (!done && args->count > 2) done = take_bytes(kv, kv->forms.key, &args->operand[2], &kv->key);
+    if (!done && args->count > 3)
+        done = take_bytes(kv, kv->forms.value, &args->operand[last], &kv->value);
     /* nothing is made for what is misused */
     if (!done && access == TOOL_MAKE) done = data_keyspace_options(tool, args, &kv->how);
     if (!done) done = tool_open(tool, args->operand[0].text, access, &kv->db);
@@ -146,26 +136,34 @@ static int begin_txn(struct kv *kv, unsigned flags)
 
 /* ---- one entry ---------------------------------------------------------------------------- */
 
+static void add_json_member(struct bytebuf *out, const char *name, enum data_form form,
+                            sdb_slice bytes)
+{
+    struct bytebuf text = {.limit = out->limit};
+
+    if (form != DATA_PLAIN) {
+        data_encode(&text, form, bytes);
+        bytes = slice_of(&text);
+    }
+    encode_json_member(out, name, bytes.data, bytes.size);
+    if (text.failed) out->failed = text.failed;
+    bytebuf_done(&text);
+}
+
 static int print_value(struct kv *kv, sdb_slice value)
 {
     struct bytebuf text = {.limit = (size_t)16 << 30};
     bool raw = args_has(kv->args, OPTION_RAW);
     int status = STATUS_DONE;
 
-    if (args_has(kv->args, OPTION_JSON) && kv->form == DATA_PLAIN) {
+    if (args_has(kv->args, OPTION_JSON)) {
         bytebuf_add_byte(&text, '{');
-        encode_json_member(&text, "key", kv->key.data, kv->key.size);
+        add_json_member(&text, "key", kv->forms.key, slice_of(&kv->key));
         bytebuf_add_byte(&text, ',');
-        encode_json_member(&text, "value", value.data, value.size);
+        add_json_member(&text, "value", kv->forms.value, value);
         bytebuf_add_byte(&text, '}');
-    } else if (args_has(kv->args, OPTION_JSON)) {
-        bytebuf_add_text(&text, "{\"key\":\"");
-        data_encode(&text, kv->form, slice_of(&kv->key));
-        bytebuf_add_text(&text, "\",\"value\":\"");
-        data_encode(&text, kv->form, value);
-        bytebuf_add_text(&text, "\"}");
-    } else if (kv->form != DATA_PLAIN) {
-        data_encode(&text, kv->form, value);
+    } else if (kv->forms.value != DATA_PLAIN) {
+        data_encode(&text, kv->forms.value, value);
     } else if (fwrite(value.data, 1, value.size, stdout) != value.size) {
         tool_output_failed();
     }
@@ -187,7 +185,7 @@ int cmd_kv_get(struct tool *tool, const struct args *args)
         sdb_status status = sdb_get(kv.txn, kv.keyspace, slice_of(&kv.key), &value);
 
         if (status == SDB_NOTFOUND)
-            done = data_not_found(tool, slice_of(&kv.key), kv.keyspace_name);
+            done = data_not_found(tool, kv.forms.key, slice_of(&kv.key), kv.keyspace_name);
         else if (status != SDB_OK)
             done = tool_fail_status(tool, status);
         else
@@ -231,7 +229,7 @@ int cmd_kv_ttl(struct tool *tool, const struct args *args)
         status = set ? sdb_expiry_set(NULL, kv.keyspace, slice_of(&kv.key), lifetime_end(ttl_ms))
                      : sdb_expiry_get(kv.txn, kv.keyspace, slice_of(&kv.key), &expiry);
         if (status == SDB_NOTFOUND)
-            done = data_not_found(tool, slice_of(&kv.key), kv.keyspace_name);
+            done = data_not_found(tool, kv.forms.key, slice_of(&kv.key), kv.keyspace_name);
         else if (status != SDB_OK)
             done = tool_fail_status(tool, status);
         else if (!set)
@@ -260,7 +258,7 @@ int cmd_kv_merge(struct tool *tool, const struct args *args)
     done = kv_begin(&kv, tool, args, TOOL_MAKE);
     if (!done)
         done = data_merge(tool, NULL, kv.keyspace, slice_of(&kv.key), args->operand[3].text,
-                          slice_of(&kv.value), kv.form == DATA_PLAIN);
+                          slice_of(&kv.value), kv.forms.value == DATA_PLAIN);
     return kv_end(&kv, done);
 }
 
@@ -278,7 +276,7 @@ int cmd_kv_del(struct tool *tool, const struct args *args)
             kv.txn = NULL;
         }
         if (status == SDB_NOTFOUND)
-            done = data_not_found(tool, slice_of(&kv.key), kv.keyspace_name);
+            done = data_not_found(tool, kv.forms.key, slice_of(&kv.key), kv.keyspace_name);
         else if (status != SDB_OK)
             done = tool_fail_status(tool, status);
     }
@@ -294,16 +292,16 @@ static int take_range(struct kv *kv, struct data_view *view)
     int done = STATUS_DONE;
 
     if (args_has(args, OPTION_PREFIX)) {
-        done = take_bytes(kv, args->option[OPTION_PREFIX], &kv->prefix);
+        done = take_bytes(kv, kv->forms.key, args->option[OPTION_PREFIX], &kv->prefix);
         view->range.prefix = slice_of(&kv->prefix);
     }
     if (!done && args_has(args, OPTION_FROM)) {
-        done = take_bytes(kv, args->option[OPTION_FROM], &kv->from);
+        done = take_bytes(kv, kv->forms.key, args->option[OPTION_FROM], &kv->from);
         view->lower = slice_of(&kv->from);
         view->range.lower = &view->lower;
     }
     if (!done && args_has(args, OPTION_TO)) {
-        done = take_bytes(kv, args->option[OPTION_TO], &kv->to);
+        done = take_bytes(kv, kv->forms.key, args->option[OPTION_TO], &kv->to);
         view->upper = slice_of(&kv->to);
         view->range.upper = &view->upper;
     }
@@ -342,7 +340,7 @@ int cmd_kv_scan(struct tool *tool, const struct args *args)
         view.reverse = args_has(args, OPTION_REVERSE);
         view.keys_only = args_has(args, OPTION_KEYS);
         view.limited = args_has(args, OPTION_LIMIT);
-        view.form = kv.form;
+        view.forms = kv.forms;
         view.mode = args_has(args, OPTION_JSON)  ? RENDER_JSON
                     : args_has(args, OPTION_RAW) ? RENDER_RAW
                                                  : RENDER_LINE;

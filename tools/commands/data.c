@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "tools/common/encode.h"
 
 #define POLL 256
@@ -161,41 +162,37 @@ const char *data_compression(const sdb_keyspace_stats *stats)
     return text;
 }
 
-int data_not_found(const struct tool *tool, sdb_slice key, const char *keyspace)
+int data_not_found(const struct tool *tool, enum data_form form, sdb_slice key,
+                   const char *keyspace)
 {
-    struct bytebuf text = {0};
-    bool cut = key.size > 100;
+    struct bytebuf text = {0}, tuple = {0};
+    bool cut;
 
+    if (form == DATA_TUPLE) {
+        data_encode(&tuple, form, key);
+        key = (sdb_slice){bytebuf_text(&tuple), tuple.size};
+    }
+    cut = key.size > 100;
     encode_shown(&text, key.data, cut ? 100 : key.size);
     (void)tool_fail(tool, "no such key: %s%s in keyspace '%s'",
                     bytebuf_text(&text), cut ? "..." : "",
                     keyspace);
     bytebuf_done(&text);
+    bytebuf_done(&tuple);
     return STATUS_FAILED;
 }
 
-void data_encode(struct bytebuf *out, enum data_form form, sdb_slice bytes)
-{
-    if (form == DATA_HEX)
-        encode_hex(out, bytes.data, bytes.size);
-    else if (form == DATA_BASE64)
-        encode_base64(out, bytes.data, bytes.size);
-    else
-        bytebuf_add(out, bytes.data, bytes.size);
-}
-
-/* Prints one entry in the view's form. */
-static bool show(struct render *render, const struct data_view *view, struct bytebuf *text,
-                 sdb_slice key, sdb_slice value)
+bool data_row(struct render *render, struct data_forms forms, struct bytebuf *text, sdb_slice key,
+              sdb_slice value)
 {
     sdb_slice cells[2] = {key, value};
     size_t key_size;
 
-    if (view->form != DATA_PLAIN) {
+    if (forms.key != DATA_PLAIN || forms.value != DATA_PLAIN) {
         bytebuf_clear(text);
-        data_encode(text, view->form, key);
+        data_encode(text, forms.key, key);
         key_size = text->size;
-        if (!view->keys_only) data_encode(text, view->form, value);
+        if (render->column_count > 1) data_encode(text, forms.value, value);
         if (text->failed) return false;
         cells[0] = (sdb_slice){bytebuf_text(text), key_size};
         cells[1] = (sdb_slice){bytebuf_text(text) + key_size, text->size - key_size};
@@ -222,7 +219,7 @@ int data_scan(const struct tool *tool, sdb_txn *txn, sdb_keyspace *keyspace,
         status = view->reverse ? sdb_cursor_prev(cursor, &key, want)
                                : sdb_cursor_next(cursor, &key, want);
         if (status != SDB_OK) break;
-        fine = show(&render, view, &text, key, value);
+        fine = data_row(&render, view->forms, &text, key, value);
     }
     sdb_cursor_close(cursor);
     bytebuf_done(&text);
@@ -278,7 +275,7 @@ unsigned data_merge_operator(const struct tool *tool, const char *name)
                                         [SDB_MERGE_UNION] = "union"};
 
     for (unsigned number = SDB_MERGE_ADD; number <= SDB_MERGE_UNION; number++)
-        if (strcmp(name, names[number]) == 0) return number;
+        if (ascii_casecmp(name, names[number]) == 0) return number;
     (void)tool_misuse(tool, "unknown merge operator '%s'; use add, append, max, min or union",
                       name);
     return 0;

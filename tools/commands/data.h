@@ -7,12 +7,8 @@
 #ifndef SDB_TOOLS_DATA_H
 #define SDB_TOOLS_DATA_H
 
-#include "tools/common/args.h"
-#include "tools/common/bytebuf.h"
+#include "tools/commands/data_form.h"
 #include "tools/output/render.h"
-
-/* How keys and values are written. */
-enum data_form { DATA_PLAIN, DATA_HEX, DATA_BASE64 };
 
 /* Which entries, and how they are shown. Zero-initialise. */
 struct data_view {
@@ -22,7 +18,7 @@ struct data_view {
     bool keys_only;
     uint64_t limit; /* 0 entries is a limit too: see `limited` */
     bool limited;
-    enum data_form form;
+    struct data_forms forms;
     enum render_mode mode;
 };
 
@@ -49,8 +45,9 @@ const char *data_engine(sdb_engine engine);
 const char *data_compression(const sdb_keyspace_stats *stats);
 /* Puts the keyspace after `name` ("": the first of all) in its place. False after the last. */
 bool data_next_keyspace(sdb_db *db, char name[SDB_KEYSPACE_NAME_MAX + 1]);
-/* Says that `key` is not there. Always STATUS_FAILED. */
-int data_not_found(const struct tool *tool, sdb_slice key, const char *keyspace);
+/* Says that `key`, which was given in `form`, is not there. Always STATUS_FAILED. */
+int data_not_found(const struct tool *tool, enum data_form form, sdb_slice key,
+                   const char *keyspace);
 
 /* The number of a merge operator; 0, after it was said: there is none of that name. */
 unsigned data_merge_operator(const struct tool *tool, const char *name);
@@ -64,13 +61,13 @@ int data_merge(const struct tool *tool, sdb_txn *txn, sdb_keyspace *keyspace, sd
 /* Trains a dictionary, and says what it is worth. STATUS_FAILED if it is worth nothing. */
 int data_train(struct tool *tool, sdb_keyspace *keyspace, const struct args *args, bool json);
 
+/* Prints one row, with `text` as scratch space. It returns what render_row does. */
+bool data_row(struct render *render, struct data_forms forms, struct bytebuf *text, sdb_slice key,
+              sdb_slice value);
 /* Prints the entries of a view. STATUS_FAILED also when interrupted. */
 int data_scan(const struct tool *tool, sdb_txn *txn, sdb_keyspace *keyspace,
               const struct data_view *view, FILE *out);
 int data_count(const struct tool *tool, sdb_txn *txn, sdb_keyspace *keyspace,
                const struct data_view *view, uint64_t *out_count);
-
-/* Appends bytes in a form. */
-void data_encode(struct bytebuf *out, enum data_form form, sdb_slice bytes);
 
 #endif

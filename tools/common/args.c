@@ -20,8 +20,12 @@
 #include <unistd.h>
 
 static const struct tool_option table[OPTION_TOTAL] = {
-    [OPTION_HEX] = {"hex", NULL, .help = "read and print keys and values as hex"},
+    [OPTION_HEX] = {"hex", NULL,
+                    .help = "read and print keys and values as hex; 0x is optional"},
     [OPTION_BASE64] = {"base64", NULL, .help = "read and print keys and values as base64"},
+    [OPTION_TUPLE] = {"tuple", NULL,
+                      .help = "read and print keys as tuples, such as '(\"ann\", 42 desc)'"},
+    [OPTION_COUNTER] = {"counter", NULL, .help = "print the 8-byte values of merge add as numbers"},
     [OPTION_RAW] = {"raw", NULL,
                     .help = "kv: print bytes unquoted; others: no formula guard in CSV"},
     [OPTION_APPROX] = {"approx", NULL, .help = "estimate the count from a few pages"},

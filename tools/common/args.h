@@ -27,6 +27,8 @@ struct word {
 enum option_id {
     OPTION_HEX,
     OPTION_BASE64,
+    OPTION_TUPLE,
+    OPTION_COUNTER,
     OPTION_RAW,
     OPTION_KEYS,
     OPTION_PREFIX,

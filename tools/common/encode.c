@@ -2,6 +2,9 @@
 /* encode.c: appends the output of the codecs in engine/text to a bytebuf, and quotes text. */
 #include "tools/common/encode.h"
 
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/text/base64.h"
@@ -60,6 +63,20 @@ bool encode_from_base64(struct bytebuf *out, const char *text, size_t size)
                                 out->data + out->size, &count);
     advance(out, count);
     return is_valid;
+}
+
+void encode_real(struct bytebuf *out, double real)
+{
+    char text[40];
+
+    if (isinf(real)) {
+        bytebuf_add_text(out, real < 0 ? "-9.0e+999" : "9.0e+999");
+        return;
+    }
+    (void)snprintf(text, sizeof text, "%.15g", real);
+    if (strtod(text, NULL) != real) (void)snprintf(text, sizeof text, "%.17g", real);
+    bytebuf_add_text(out, text);
+    if (!strpbrk(text, ".e")) bytebuf_add_text(out, ".0");
 }
 
 /* How many bytes of p[0…size) need no escape in a JSON string. */

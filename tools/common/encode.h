@@ -23,6 +23,9 @@ bool encode_from_hex(struct bytebuf *out, const char *text, size_t size);
 void encode_base64(struct bytebuf *out, const void *data, size_t size);
 bool encode_from_base64(struct bytebuf *out, const char *text, size_t size);
 
+/* A real with enough digits to read it back unchanged. */
+void encode_real(struct bytebuf *out, double real);
+
 /* A JSON string with its quotes; `text` must be UTF-8. */
 void encode_json(struct bytebuf *out, const void *text, size_t size);
 /*

@@ -11,7 +11,6 @@
  */
 #include "tools/output/sheet.h"
 
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -101,20 +100,6 @@ sdb_slice sheet_cell(struct sheet *sheet, unsigned column)
     return sdb_stmt_text(sheet->stmt, column);
 }
 
-void sheet_add_real(struct bytebuf *to, double real)
-{
-    char text[40];
-
-    if (isinf(real)) {
-        bytebuf_add_text(to, real < 0 ? "-9.0e+999" : "9.0e+999");
-        return;
-    }
-    (void)snprintf(text, sizeof text, "%.15g", real);
-    if (strtod(text, NULL) != real) (void)snprintf(text, sizeof text, "%.17g", real);
-    bytebuf_add_text(to, text);
-    if (!strpbrk(text, ".e")) bytebuf_add_text(to, ".0");
-}
-
 /* Adds a value as SQL writes it. */
 static void add_literal(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
 {
@@ -122,7 +107,7 @@ static void add_literal(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
     sdb_slice text = type == SDB_NULL ? (sdb_slice){"NULL", 4} : sdb_stmt_text(stmt, column);
 
     if (type == SDB_REAL) {
-        sheet_add_real(to, sdb_stmt_real(stmt, column));
+        encode_real(to, sdb_stmt_real(stmt, column));
     } else if (type == SDB_TEXT && text.size && memchr(text.data, '\0', text.size)) {
         bytebuf_add_text(to, "CAST("); /* for no text of SQL has a zero byte */
         sheet_add_blob(to, text, NULL);
@@ -220,7 +205,7 @@ void sheet_add_json_member(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
     encode_json(to, name, strlen(name));
     bytebuf_add_byte(to, ':');
     if (type == SDB_REAL)
-        sheet_add_real(to, sdb_stmt_real(stmt, column));
+        encode_real(to, sdb_stmt_real(stmt, column));
     else if (type == SDB_NULL)
         bytebuf_add_text(to, "null");
     else if (form == FORM_BOOLEAN)

@@ -59,8 +59,6 @@ struct sheet_style {
     FILE *(*start_program)(const char *command, const char *way); /* as popen */
 };
 
-/* Appends a real with enough digits to read it back unchanged. */
-void sheet_add_real(struct bytebuf *to, double real);
 /* Appends a column of the current row as "name":value. */
 void sheet_add_json_member(struct bytebuf *to, sdb_stmt *stmt, unsigned column);
 

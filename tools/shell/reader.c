@@ -15,6 +15,7 @@
 #include <strings.h>
 
 #include "sql-lite-frontend/parse/dialect.h"
+#include "tools/shell/lexeme.h"
 #include "tools/shell/shell.h"
 
 #define BYTE_ORDER_MARK "\357\273\277"
@@ -112,7 +113,7 @@ static bool is_sql_merge(struct span verb, struct span rest)
 {
     bool is_quoted = false;
 
-    if (*verb.at == 'M' && rest.at == rest.end) return true;
+    if (*verb.at == 'M' && (rest.at == rest.end || starts_with_comment(rest))) return true;
     if (!is_one_of(take_name(&rest), "into")) return false;
     for (; *verb.at != 'M' && rest.at < rest.end; rest.at++) {
         struct span ahead = {rest.at + 1, rest.end};
@@ -152,7 +153,6 @@ bool reader_starts_with_keyword(const char *text)
            is_dialect_comment(rest) || is_one_of(take_name(&rest), "explain");
 }
 
-/* The shell's own commands are lowercase, so a word with a capital letter can only be SQL. */
 static bool has_capital(struct span name)
 {
     for (; name.at < name.end; name.at++)
@@ -167,6 +167,39 @@ static bool names_shell_command(struct span name)
     return false;
 }
 
+/* Whether the rest of a line has 1 to `max` words before its end or its first option. */
+static bool has_few_operands(struct span rest, size_t max)
+{
+    size_t count = 0;
+
+    while (rest.at < rest.end && !starts_with(rest, "--") && !starts_with(rest, "/*")) {
+        while (rest.at < rest.end && !is_space(*rest.at)) rest.at++;
+        while (rest.at < rest.end && is_space(*rest.at)) rest.at++;
+        count++;
+    }
+    return count > 0 && count <= max && !starts_with_comment(rest);
+}
+
+/*
+ * Whether a line that starts with a capital letter in its verb may be a shell command. If SQL has
+ * the verb too, the line must not be the beginning of any statement.
+ */
+static bool may_be_capitalized_command(struct span verb, struct span rest)
+{
+    struct span ahead = rest, second = take_name(&ahead);
+
+    if (!is_one_of(verb, "begin commit rollback savepoint create drop alter explain"))
+        return names_shell_command(verb);
+    if (!span_size(second) || memchr(rest.at, ';', span_size(rest))) return false;
+    if (is_one_of(verb, "begin")) return is_one_of(second, "read") && ahead.at == ahead.end;
+    if (is_one_of(verb, "rollback"))
+        return is_one_of(second, "to") && ahead.at < ahead.end && *ahead.at >= '0' &&
+               *ahead.at <= '9';
+    if (is_one_of(verb, "commit savepoint")) return false;
+    return lexeme_read(second.at, span_size(second)).kind != LEXEME_KEYWORD &&
+           has_few_operands(rest, is_one_of(verb, "explain") ? 2 : 1);
+}
+
 bool reader_is_sql(const char *text, size_t size)
 {
     struct span line = {text, text + size}, rest = line, verb = take_name(&rest);
@@ -174,11 +207,7 @@ bool reader_is_sql(const char *text, size_t size)
 
     if (!span_size(verb)) return size && !is_space(*text) && !strchr(".'\"\\#", *text);
     if (features_language(text, size)) return true;
-    /* GET or Put is reported as an unknown command at once, without waiting for a semicolon. */
-    if (has_capital(verb) && (!names_shell_command(verb) ||
-                              is_one_of(verb, "begin commit rollback savepoint create drop alter "
-                                              "explain")))
-        return true;
+    if (has_capital(verb) && !may_be_capitalized_command(verb, rest)) return true;
     if (!is_one_of(verb, "explain")) return starts_statement(line, ends_line);
     if (rest.at == rest.end) return ends_line;
     return *rest.at == '(' || starts_with_comment(rest) || starts_statement(rest, ends_line) ||
@@ -329,12 +358,23 @@ static bool scan_sql(struct reader *reader)
 
 /* ---- commands ----------------------------------------------------------------------------- */
 
+static void await_next_token(struct reader *reader)
+{
+    reader->kind = KIND_LONE_VERB;
+    reader->scan.at = reader->end = reader->text.size;
+}
+
 static void decide_kind(struct reader *reader)
 {
     struct span line = unscanned(reader), rest = line, verb = take_name(&rest);
 
     reader->start = reader->scan.at;
     reader->kind = KIND_SQL;
+    if (reader->lone_verbs && rest.at == rest.end && has_capital(verb) &&
+        is_one_of(verb, "begin commit rollback")) {
+        await_next_token(reader);
+        return;
+    }
     if (reader_is_sql(line.at, span_size(line))) return;
     /*
      * An unknown word may be a misspelled keyword: a comment or quote that it opens stays open. So
@@ -346,19 +386,20 @@ static void decide_kind(struct reader *reader)
         if (reader->scan.closer) return;
     }
     reader->kind = KIND_WORDS;
-    if (reader->lone_verbs && rest.at == rest.end && is_one_of(verb, reader->lone_verbs)) {
-        reader->kind = KIND_LONE_VERB;
-        reader->scan.at = reader->end = reader->text.size;
-    }
+    if (reader->lone_verbs && rest.at == rest.end && is_one_of(verb, reader->lone_verbs))
+        await_next_token(reader);
 }
 
 /* Decides by the token after a lone verb whether the two are one SQL statement. */
 static void decide_lone_verb(struct reader *reader)
 {
     struct span line = unscanned(reader), rest = line, next = take_name(&rest);
+    struct span command = {reader_command(reader), line.at};
     bool continues = is_one_of(next, TRANSACTION_WORDS " to");
 
-    if (*reader_command(reader) == 's') /* savepoint: a name, and the end of the statement */
+    if (has_capital(take_name(&command))) /* SQL, unless a shell command follows */
+        continues = !names_shell_command(next) && *line.at != '.';
+    else if (*reader_command(reader) == 's') /* savepoint: a name, and the end of the statement */
         continues = !names_shell_command(next) && !starts_statement(line, true) &&
                     (span_size(next) ? rest.at == rest.end || *rest.at == ';'
                                      : closer_of(*line.at) != NULL);

@@ -49,6 +49,7 @@ struct reader {
     /*
      * `rollback` alone on a line is a shell command, unless the next line goes on with "to name;".
      * The caller lists, separated by spaces, the words that may wait for that line. NULL: none.
+     * Unless it is NULL, BEGIN, COMMIT and ROLLBACK with a capital letter always wait.
      */
     const char *lone_verbs;
     /* The dialect of a statement that has no dialect comment. NULL: SQLite's. */

@@ -17,6 +17,7 @@
 #include <unistd.h>
 #include <sdb/convert.h>
 
+#include "engine/base/ascii.h"
 #include "tools/commands/data.h"
 #include "tools/common/keys.h"
 #include "tools/shell/edit_view.h"
@@ -36,7 +37,8 @@ const struct shell_command *shell_find(const char *name)
 
     if (strcmp(name, ".indices") == 0) return shell_find(".indexes");
     for (; command->command.name; command++) {
-        if (strcmp(command->command.name, name) == 0) return command;
+        if ((name[0] == '.' ? strcmp : ascii_casecmp)(command->command.name, name) == 0)
+            return command;
         if (name[0] != '.' || size < 2 || strncmp(command->command.name, name, size) != 0) continue;
         found = command;
         matches++;
@@ -125,6 +127,7 @@ static int run_words(struct shell *shell, const struct word *words, size_t count
         args_help(&command->command, "", stdout);
     else if (!done && !(backend && backend->take_command(shell, &args, &done)))
         done = command->run(shell, &args);
+    for (size_t i = 0; i < OPERAND_TOTAL; i++) bytebuf_done(&shell->decoded[i]);
     shell->tool->command = NULL;
     if (shell->timer) tool_note("time: %s", tool_duration(tool_seconds() - begun));
     return shell_output_after(shell, done);
@@ -450,9 +453,11 @@ static bool are_lines(const struct word *words, size_t count)
     const struct shell_command *first = shell_find(words->text);
 
     if (count == 1 || strpbrk(words->text, " \t\n")) return true;
-    if (!first) return reader_is_sql(words->text, words->size);
+    if (first && first->command.least > 0) return false;
+    if (reader_is_sql(words->text, words->size)) return true; /* as is BEGIN, but not begin */
+    if (!first) return false;
     /* .tables "SELECT 1": the first needs no operand, and the second is not meant as one. */
-    return first->command.least == 0 && first->command.most >= 0 &&
+    return first->command.most >= 0 &&
            (*words->text == '.' || first->command.most == 0 || strcmp(words->text, "begin") == 0) &&
            strcmp(words->text, ".help") != 0 && is_command(&words[1]);
 }

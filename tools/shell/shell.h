@@ -28,6 +28,11 @@ struct shell_output {
     unsigned commands; /* after so many it ends; 0: after none */
 };
 
+/* The keys and values that a command can have. */
+enum shell_operand {
+    OPERAND_KEY, OPERAND_VALUE, OPERAND_PREFIX, OPERAND_FROM, OPERAND_TO, OPERAND_TOTAL
+};
+
 struct shell {
     struct tool *tool;
     sdb_db *db;
@@ -38,6 +43,7 @@ struct shell {
     sdb_txn *txn;                        /* that `begin` began, or NULL; SQL's, but for reading */
     bool txn_reads;                      /* it was begun with `begin read` */
     char use[SDB_KEYSPACE_NAME_MAX + 1]; /* the keyspace that `use` chose, or "" */
+    struct bytebuf decoded[OPERAND_TOTAL]; /* from hex or a tuple, until the command ends */
     struct pending_vtab *pending_vtabs;  /* of a dump that is being loaded (shell_vtab.c) */
     struct sheet_style style; /* of rows of SQL */
     enum render_mode mode;    /* of facts, which follow it */
@@ -87,7 +93,7 @@ struct shell_command {
 /* Both ended by one without a name. */
 extern const struct shell_command shell_data_commands[];
 extern const struct shell_command shell_dot_commands[];
-/* A dot command may be abbreviated. */
+/* A dot command may be abbreviated, and any other may have either letter case. */
 const struct shell_command *shell_find(const char *name);
 
 /*

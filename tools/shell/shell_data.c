@@ -12,6 +12,8 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+#include <unistd.h>
 
 #include "tools/commands/commands.h"
 #include "tools/common/keys.h"
@@ -60,6 +62,45 @@ static int take_target(const struct shell *shell, const struct args *args, size_
     return done ? done : data_check_writable(shell->tool, args, *out_name);
 }
 
+/* The bytes of a key or value, in the form that the options select. */
+static int take_bytes(struct shell *shell, const struct args *args, enum shell_operand operand,
+                      const struct word *word, sdb_slice *out_bytes)
+{
+    const struct data_forms forms = data_forms_of(args);
+    const enum data_form form = operand == OPERAND_VALUE ? forms.value : forms.key;
+    struct bytebuf *decoded = &shell->decoded[operand];
+    int done;
+
+    if (form == DATA_PLAIN) {
+        if (shell->interactive && !word->quoted && data_has_hex_prefix(word))
+            tool_note("sdb: warning: %.40s is text here; for bytes, add --hex or write x'%.38s'",
+                      word->text, word->text + 2);
+        *out_bytes = slice_of(word);
+        return STATUS_DONE;
+    }
+    done = data_decode(shell->tool, form, word, decoded);
+    *out_bytes = (sdb_slice){bytebuf_text(decoded), decoded->size};
+    return done;
+}
+
+/* The forms in which entries are printed. Only the mode `fit` on a terminal interprets bytes. */
+static struct data_forms printed_forms(const struct shell *shell, const struct args *args)
+{
+    struct data_forms forms = data_forms_of(args);
+
+    if (!shell->style.fits || !isatty(STDOUT_FILENO)) return forms;
+    if (forms.key == DATA_PLAIN) forms.key = DATA_READABLE_KEY;
+    if (forms.value == DATA_PLAIN) forms.value = DATA_READABLE_VALUE;
+    return forms;
+}
+
+static int not_found(const struct shell *shell, const struct args *args, sdb_slice key,
+                     const char *name)
+{
+    (void)data_not_found(shell->tool, data_forms_of(args).key, key, name);
+    return STATUS_NOT_FOUND;
+}
+
 /* The transaction to read in: the open one, or a new one that end_reading ends. */
 static int begin_reading(const struct shell *shell, sdb_txn **out_txn)
 {
@@ -75,65 +116,83 @@ static void end_reading(const struct shell *shell, sdb_txn *txn)
 
 /* ---- entries ------------------------------------------------------------------------------ */
 
-/* How a keyspace is opened to be changed: a transaction that only reads makes none. */
-static unsigned making(const struct shell *shell)
+/*
+ * Opens a keyspace, and creates it unless the transaction only reads. After `use`, a new one is
+ * reported, because an unquoted space in the value turns the key into a keyspace name.
+ */
+static int open_target(const struct shell *shell, const char *name, sdb_keyspace **out_keyspace)
 {
-    return shell->txn && shell->txn_reads ? SDB_KEYSPACE_MUST_EXIST : 0;
+    sdb_status status;
+
+    if (data_check_local(shell->tool, shell->db, name)) return STATUS_FAILED;
+    status = sdb_keyspace_open(shell->db, name, SDB_KEYSPACE_MUST_EXIST, out_keyspace);
+    if (status != SDB_NOTFOUND || (shell->txn && shell->txn_reads)) return answer(shell, status);
+    status = sdb_keyspace_open(shell->db, name, 0, out_keyspace);
+    if (status == SDB_OK && shell->use[0] && strcmp(name, shell->use) != 0)
+        tool_note("sdb: warning: created the keyspace '%s' instead of using '%s'; if that is the "
+                  "key, quote the value", name, shell->use);
+    return answer(shell, status);
 }
 
 static int run_put(struct shell *shell, const struct args *args)
 {
     const struct word *first = NULL;
     const char *name = NULL;
-    sdb_keyspace *keyspace;
+    sdb_keyspace *keyspace = NULL;
+    sdb_slice key, value;
     uint64_t ttl_ms = 0;
-    sdb_status status;
     int done = take_target(shell, args, 2, &name, &first);
 
+    if (!done) done = take_bytes(shell, args, OPERAND_KEY, &first[0], &key);
+    if (!done) done = take_bytes(shell, args, OPERAND_VALUE, &first[1], &value);
     if (!done) done = lifetime_option(shell->tool, args, &ttl_ms);
-    if (!done) done = data_check_local(shell->tool, shell->db, name);
+    if (!done) done = open_target(shell, name, &keyspace);
     if (done) return done;
-    status = sdb_keyspace_open(shell->db, name, making(shell), &keyspace);
-    if (status == SDB_OK)
-        status = lifetime_put(shell->txn, keyspace, slice_of(&first[0]), slice_of(&first[1]), args,
-                              ttl_ms);
-    return answer(shell, status);
+    return answer(shell, lifetime_put(shell->txn, keyspace, key, value, args, ttl_ms));
 }
 
 static int run_merge(struct shell *shell, const struct args *args)
 {
     const struct word *first = NULL;
     const char *name = NULL;
-    sdb_keyspace *keyspace;
+    sdb_keyspace *keyspace = NULL;
+    sdb_slice key, operand;
     int done = take_target(shell, args, 3, &name, &first);
 
-    if (!done) done = data_check_local(shell->tool, shell->db, name);
-    if (!done) done = answer(shell, sdb_keyspace_open(shell->db, name, making(shell), &keyspace));
-    return done ? done : data_merge(shell->tool, shell->txn, keyspace, slice_of(&first[0]),
-                                    first[1].text, slice_of(&first[2]), true);
+    if (!done && !data_merge_operator(shell->tool, first[1].text)) done = STATUS_MISUSED;
+    if (!done) done = take_bytes(shell, args, OPERAND_KEY, &first[0], &key);
+    if (!done) done = take_bytes(shell, args, OPERAND_VALUE, &first[2], &operand);
+    if (!done) done = open_target(shell, name, &keyspace);
+    return done ? done : data_merge(shell->tool, shell->txn, keyspace, key, first[1].text, operand,
+                                    !args_has(args, OPTION_HEX));
 }
 
 /* Prints what `get` found. */
-static int show_value(const struct shell *shell, sdb_slice key, sdb_slice value)
+static int show_value(const struct shell *shell, struct data_forms forms, sdb_slice key,
+                      sdb_slice value)
 {
-    struct bytebuf text = {.limit = (size_t)16 << 30};
-    sdb_slice cells[2] = {key, value};
+    struct bytebuf text = {.limit = (size_t)16 << 30}, encoded = {.limit = text.limit};
     struct render render;
     int done = STATUS_DONE;
 
     if (shell->mode == RENDER_JSON || render_is_csv(shell->mode)) {
         render_begin(&render, shell->mode, data_columns, 2, NULL, stdout);
-        if (!render_row(&render, cells) && !ferror(stdout))
+        if (!data_row(&render, forms, &encoded, key, value) && !ferror(stdout))
             done = tool_fail(shell->tool, "out of memory");
         (void)render_end(&render, false);
-        return done;
+    } else {
+        if (forms.value != DATA_PLAIN) {
+            data_encode(&encoded, forms.value, value);
+            value = (sdb_slice){bytebuf_text(&encoded), encoded.size};
+        }
+        encode_shown(&text, value.data, value.size);
+        if (text.failed || encoded.failed)
+            done = tool_fail(shell->tool, "out of memory");
+        else
+            (void)printf("%s\n", bytebuf_text(&text));
     }
-    encode_shown(&text, value.data, value.size);
-    if (text.failed)
-        done = tool_fail(shell->tool, "out of memory");
-    else
-        (void)printf("%s\n", bytebuf_text(&text));
     bytebuf_done(&text);
+    bytebuf_done(&encoded);
     return done;
 }
 
@@ -145,17 +204,18 @@ static int run_get(struct shell *shell, const struct args *args)
     sdb_slice value;
     sdb_txn *txn;
     sdb_status status;
+    sdb_slice key;
     int done = take_operands(shell, args, 1, &name, &first);
 
+    if (!done) done = take_bytes(shell, args, OPERAND_KEY, first, &key);
     if (!done) done = data_keyspace(shell->tool, shell->db, name, &keyspace);
     if (!done) done = begin_reading(shell, &txn);
     if (done) return done;
-    status = sdb_get(txn, keyspace, slice_of(first), &value);
+    status = sdb_get(txn, keyspace, key, &value);
     if (status == SDB_OK) {
-        done = show_value(shell, slice_of(first), value);
+        done = show_value(shell, printed_forms(shell, args), key, value);
     } else if (status == SDB_NOTFOUND) {
-        (void)data_not_found(shell->tool, slice_of(first), name);
-        done = STATUS_NOT_FOUND;
+        done = not_found(shell, args, key, name);
     } else {
         done = tool_fail_status(shell->tool, status);
     }
@@ -173,20 +233,20 @@ static int run_ttl(struct shell *shell, const struct args *args)
     bool set = args_has(args, OPTION_TTL);
     sdb_txn *txn = NULL;
     sdb_status status;
+    sdb_slice key;
     int done = take_operands(shell, args, 1, &name, &first);
 
+    if (!done) done = take_bytes(shell, args, OPERAND_KEY, first, &key);
     if (!done) done = lifetime_option(shell->tool, args, &ttl_ms);
     if (!done && set) done = data_check_writable(shell->tool, args, name);
     if (!done) done = data_keyspace(shell->tool, shell->db, name, &keyspace);
     if (!done && !set) done = begin_reading(shell, &txn);
     if (done) return done;
-    status = set ? sdb_expiry_set(shell->txn, keyspace, slice_of(first), lifetime_end(ttl_ms))
-                 : sdb_expiry_get(txn, keyspace, slice_of(first), &expiry);
+    status = set ? sdb_expiry_set(shell->txn, keyspace, key, lifetime_end(ttl_ms))
+                 : sdb_expiry_get(txn, keyspace, key, &expiry);
     if (!set) end_reading(shell, txn);
     if (status == SDB_OK && !set) lifetime_print(expiry, shell->mode == RENDER_JSON);
-    if (status != SDB_NOTFOUND) return answer(shell, status);
-    (void)data_not_found(shell->tool, slice_of(first), name);
-    return STATUS_NOT_FOUND;
+    return status == SDB_NOTFOUND ? not_found(shell, args, key, name) : answer(shell, status);
 }
 
 static int run_explain(struct shell *shell, const struct args *args)
@@ -194,10 +254,12 @@ static int run_explain(struct shell *shell, const struct args *args)
     const struct word *first = NULL;
     const char *name = NULL;
     sdb_keyspace *keyspace;
+    sdb_slice key;
     int done = take_operands(shell, args, 1, &name, &first);
 
+    if (!done) done = take_bytes(shell, args, OPERAND_KEY, first, &key);
     if (!done) done = data_keyspace(shell->tool, shell->db, name, &keyspace);
-    return done ? done : explain_show(shell->tool, keyspace, slice_of(first), shell->mode);
+    return done ? done : explain_show(shell->tool, keyspace, key, shell->mode);
 }
 
 static int run_del(struct shell *shell, const struct args *args)
@@ -207,38 +269,37 @@ static int run_del(struct shell *shell, const struct args *args)
     sdb_keyspace *keyspace;
     sdb_txn *txn = shell->txn;
     sdb_status status = SDB_OK;
+    sdb_slice key;
     int done = take_target(shell, args, 1, &name, &first);
 
+    if (!done) done = take_bytes(shell, args, OPERAND_KEY, first, &key);
     if (!done) done = data_keyspace(shell->tool, shell->db, name, &keyspace);
     if (done) return done;
     if (!txn) status = sdb_txn_begin(shell->db, SDB_TXN_WRITE, &txn);
-    if (status == SDB_OK) status = sdb_del(txn, keyspace, slice_of(first));
+    if (status == SDB_OK) status = sdb_del(txn, keyspace, key);
     if (!shell->txn && txn) {
         if (status == SDB_OK)
             status = sdb_txn_commit(txn);
         else
             sdb_txn_abort(txn);
     }
-    if (status != SDB_NOTFOUND) return answer(shell, status);
-    (void)data_not_found(shell->tool, slice_of(first), name);
-    return STATUS_NOT_FOUND;
+    return status == SDB_NOTFOUND ? not_found(shell, args, key, name) : answer(shell, status);
 }
 
 /* The view that the options describe. */
-static int take_view(const struct shell *shell, const struct args *args, struct data_view *view)
+static int take_view(struct shell *shell, const struct args *args, struct data_view *view)
 {
     const struct word *prefix = args->option[OPTION_PREFIX];
     const struct word *from = args->option[OPTION_FROM], *to = args->option[OPTION_TO];
+    int done = STATUS_DONE;
 
-    if (prefix) view->range.prefix = slice_of(prefix);
-    if (from) {
-        view->lower = slice_of(from);
-        view->range.lower = &view->lower;
-    }
-    if (to) {
-        view->upper = slice_of(to);
-        view->range.upper = &view->upper;
-    }
+    if (prefix) done = take_bytes(shell, args, OPERAND_PREFIX, prefix, &view->range.prefix);
+    if (!done && from) done = take_bytes(shell, args, OPERAND_FROM, from, &view->lower);
+    if (!done && to) done = take_bytes(shell, args, OPERAND_TO, to, &view->upper);
+    if (done) return done;
+    if (from) view->range.lower = &view->lower;
+    if (to) view->range.upper = &view->upper;
+    view->forms = printed_forms(shell, args);
     view->reverse = args_has(args, OPTION_REVERSE);
     view->keys_only = args_has(args, OPTION_KEYS);
     view->limited = args_has(args, OPTION_LIMIT);
@@ -402,7 +463,7 @@ static int run_begin(struct shell *shell, const struct args *args)
     bool reads = args->count > 0;
     int done;
 
-    if (reads && strcmp(args->operand[0].text, "read") != 0)
+    if (reads && strcasecmp(args->operand[0].text, "read") != 0)
         return tool_misuse(shell->tool, "begin: unknown argument '%s'; use 'begin' or 'begin read'",
                            args->operand[0].text);
     if (shell->txn)
@@ -465,7 +526,7 @@ static int run_rollback(struct shell *shell, const struct args *args)
     text = args->operand[1].text;
     errno = 0;
     number = args->count == 2 ? strtoull(text, &end, 10) : 0;
-    if (args->count != 2 || strcmp(args->operand[0].text, "to") != 0 || *text < '0' ||
+    if (args->count != 2 || strcasecmp(args->operand[0].text, "to") != 0 || *text < '0' ||
         *text > '9' || *end || errno)
         return tool_misuse(shell->tool, "usage: rollback [to NUMBER]");
     status = sdb_savepoint_rollback(shell->txn, number);
@@ -499,31 +560,35 @@ static int run_export(struct shell *shell, const struct args *args)
 
 /* ---- the table ---------------------------------------------------------------------------- */
 
+#define ACCEPT_FORM (ACCEPT(HEX) | ACCEPT(TUPLE))
 #define ACCEPT_SCAN (ACCEPT_RANGE | ACCEPT(REVERSE) | ACCEPT(LIMIT) | ACCEPT(KEYS))
 
 /* clang-format off */
 const struct shell_command shell_data_commands[] = {
     {{"put", "[KEYSPACE] KEY VALUE",
       "Set a key, creating the keyspace if needed",
-      NULL, ACCEPT(TTL) | ACCEPT(FORCE), 2, 3, NULL}, run_put, true},
+      NULL, ACCEPT_FORM | ACCEPT(TTL) | ACCEPT(FORCE), 2, 3, NULL}, run_put, true},
     {{"merge", "[KEYSPACE] KEY OPERATOR OPERAND",
       "Apply a merge operator: add NUMBER, append|max|min BYTES, union ELEMENT",
-      NULL, ACCEPT(FORCE), 3, 4, NULL}, run_merge, true},
-    {{"get", "[KEYSPACE] KEY", "Print the value of a key", NULL, 0, 1, 2, NULL}, run_get, true},
-    {{"del", "[KEYSPACE] KEY", "Delete a key", NULL, ACCEPT(FORCE), 1, 2, NULL}, run_del, true},
+      NULL, ACCEPT_FORM | ACCEPT(FORCE), 3, 4, NULL}, run_merge, true},
+    {{"get", "[KEYSPACE] KEY", "Print the value of a key",
+      NULL, ACCEPT_FORM | ACCEPT(COUNTER), 1, 2, NULL}, run_get, true},
+    {{"del", "[KEYSPACE] KEY", "Delete a key",
+      NULL, ACCEPT_FORM | ACCEPT(FORCE), 1, 2, NULL}, run_del, true},
     {{"ttl", "[KEYSPACE] KEY",
       "Print a key's remaining time to live, or set it with --ttl",
-      NULL, ACCEPT(TTL) | ACCEPT(FORCE), 1, 2, NULL}, run_ttl, true},
+      NULL, ACCEPT_FORM | ACCEPT(TTL) | ACCEPT(FORCE), 1, 2, NULL}, run_ttl, true},
     {{"explain", "[KEYSPACE] KEY",
       "Show the structures that a lookup reads, and their cost",
-      NULL, 0, 1, 2, NULL}, run_explain, true},
+      NULL, ACCEPT_FORM, 1, 2, NULL}, run_explain, true},
     {{"delrange", "[KEYSPACE]",
       "Delete a range of keys",
-      NULL, ACCEPT_RANGE | ACCEPT(FORCE), 0, 1, NULL}, run_delrange, true},
+      NULL, ACCEPT_FORM | ACCEPT_RANGE | ACCEPT(FORCE), 0, 1, NULL}, run_delrange, true},
     {{"scan", "[KEYSPACE]",
-      "Print entries in key order", NULL, ACCEPT_SCAN, 0, 1, NULL}, run_scan, true},
+      "Print entries in key order",
+      NULL, ACCEPT_FORM | ACCEPT(COUNTER) | ACCEPT_SCAN, 0, 1, NULL}, run_scan, true},
     {{"count", "[KEYSPACE]",
-      "Count entries", NULL, ACCEPT_RANGE | ACCEPT(APPROX), 0, 1, NULL}, run_count, true},
+      "Count entries", NULL, ACCEPT_FORM | ACCEPT_RANGE | ACCEPT(APPROX), 0, 1, NULL}, run_count, true},
     {{"create", "KEYSPACE",
       "Create a keyspace (commits immediately)",
       NULL, ACCEPT(ENGINE) | ACCEPT(COMPRESSION) | ACCEPT(TTL) | ACCEPT(FORCE), 1, 1, NULL},

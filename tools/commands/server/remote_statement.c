@@ -68,7 +68,7 @@ void remote_add_value(struct bytebuf *out, sdb_stmt *row, unsigned column)
     } else if (type == SDB_INTEGER) {
         bytebuf_add_format(out, "%" PRId64, sdb_stmt_int(row, column));
     } else if (type == SDB_REAL) {
-        sheet_add_real(out, sdb_stmt_real(row, column));
+        encode_real(out, sdb_stmt_real(row, column));
     } else if (type == SDB_TEXT && utf8_is_valid(bytes.data, bytes.size)) {
         encode_json(out, bytes.data, bytes.size);
     } else {

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/common/encode.h"
 #include "tools/common/escape.h"
 #include "tools/common/lifetime.h"
 #include "tools/common/source.h"
@@ -46,7 +47,7 @@ static void add_bare(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
     if (sdb_cypher_column_type(stmt, column) == SDB_CYPHER_BOOLEAN) {
         bytebuf_add_text(to, sdb_stmt_int(stmt, column) ? "true" : "false");
     } else if (sdb_stmt_type(stmt, column) == SDB_REAL) {
-        sheet_add_real(to, sdb_stmt_real(stmt, column));
+        encode_real(to, sdb_stmt_real(stmt, column));
     } else {
         text = sdb_stmt_text(stmt, column);
         bytebuf_add(to, text.data, text.size);
