@@ -46,6 +46,7 @@ else
         --noEmit --skipLibCheck --target es2022 --module es2022 --typeRoots no-types "$@"
 fi
 
+export srcdir="$top" # the tests read tests/golden
 echo '{}' >package.json
 must "npm installs the package" env CC="$compiler" CFLAGS='-O0 -g1' \
     npm install --no-audit --no-fund --offline --cache "${work:?}/cache" "$package"

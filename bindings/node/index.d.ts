@@ -284,6 +284,26 @@ declare namespace Database {
   /** A string stands for its UTF-8. */
   type Bytes = string | ArrayBufferView;
 
+  type TupleValue = null | number | bigint | Bytes;
+  /** A whole number of 64 bits that is not a safe integer is decoded as a bigint. */
+  type DecodedValue = null | number | bigint | string | Buffer;
+
+  /** A field of a tuple key that sorts in reverse. */
+  class Descending<T extends TupleValue = TupleValue> {
+    #private;
+    constructor(value: T);
+    readonly value: T;
+  }
+
+  /**
+   * Returns a key that sorts by its fields, with null < numbers < strings < bytes. As a prefix, it
+   * selects exactly the keys that start with these fields. NaN is an error, as is a result of more
+   * than 65,536 bytes.
+   */
+  function encodeTuple(fields: readonly (TupleValue | Descending)[]): Buffer;
+  /** Returns the fields of a key from `encodeTuple`. Any other key is an error. */
+  function decodeTuple(key: Bytes): (DecodedValue | Descending<DecodedValue>)[];
+
   /** Chosen at creation. Asking for other values later is an error. */
   interface Storage {
     engine: 'btree' | 'lsm' | 'lsm-leveled' | 'lsm-tiered';

@@ -5,6 +5,7 @@
 const { Database } = require('./lib/database');
 const { SqliteError } = require('./lib/errors');
 const { ObjectId } = require('./lib/object-id');
+const { Descending, decodeTuple, encodeTuple } = require('./lib/tuple');
 
 /**
  * better-sqlite3's constructors also work without `new`.
@@ -22,3 +23,6 @@ module.exports = exported;
 module.exports.Database = exported;
 module.exports.SqliteError = callable(SqliteError);
 module.exports.ObjectId = ObjectId;
+module.exports.Descending = Descending;
+module.exports.encodeTuple = encodeTuple;
+module.exports.decodeTuple = decodeTuple;

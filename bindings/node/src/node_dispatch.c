@@ -54,7 +54,8 @@ void dispatch_init(void)
     static const struct operation *const lists[] = {
         database_operations, statement_operations, function_operations, table_operations,
         keyspace_operations, document_operations, cypher_operations, queue_operations,
-        history_operations, topic_operations, bucket_operations, link_operations, NULL,
+        history_operations, topic_operations, bucket_operations, link_operations,
+        tuple_operations, NULL,
     };
     size_t count = 0;
 
@@ -121,9 +122,10 @@ void links_close(struct link_table *table)
 
 /* ---- requests ----------------------------------------------------------------------------- */
 
-static bool opens_session(const struct operation *operation)
+static bool can_serve(const struct session *s, const struct operation *operation)
 {
-    return operation == database_operations || operation->run == open_reader;
+    if (operation == database_operations || operation->run == open_reader) return !s->db;
+    return s->sql || operation->access == ACCESS_NO_DATABASE;
 }
 
 /* The arguments are copied, because a callback or another connection reuses the shared buffer. */
@@ -131,8 +133,7 @@ const char *link_accept(struct link *link, sdb_slice message, struct wire_reader
 {
     const struct operation *operation = operation_by_number(take_count(in));
 
-    if (link->is_busy || !operation ||
-        (opens_session(operation) ? link->session.db != NULL : !link->session.sql))
+    if (link->is_busy || !operation || !can_serve(&link->session, operation))
         return "the database connection cannot take this request now";
     wire_clear(&link->request);
     wire_append(&link->request, in->at, (size_t)(in->end - in->at));

@@ -157,7 +157,7 @@ static void send_warnings(struct session *s)
 static void run_operation(struct session *s, const struct operation *operation,
                           struct wire_reader *in)
 {
-    (void)session_note(s, operation->access == ACCESS_NONE ? operation->run(s, in)
+    (void)session_note(s, operation->access <= ACCESS_NONE ? operation->run(s, in)
                                                            : run_with_locks(s, operation, in));
 }
 

@@ -69,6 +69,7 @@ struct session {
 };
 
 enum access {
+    ACCESS_NO_DATABASE = -2,       /* the link need not be open */
     ACCESS_NONE = -1,              /* the operation takes its own locks */
     ACCESS_READ = BRIDGE_READ_TXN, /* it gets the open transaction, or else one of its own */
     ACCESS_WRITE = BRIDGE_WRITE_TXN,
@@ -85,7 +86,7 @@ struct operation {
 extern const struct operation database_operations[], statement_operations[],
     function_operations[], table_operations[], keyspace_operations[], document_operations[],
     cypher_operations[], queue_operations[], history_operations[], topic_operations[],
-    bucket_operations[];
+    bucket_operations[], tuple_operations[];
 
 /* Makes the session ready for requests, once `db` is open. */
 void session_attach(struct session *s);

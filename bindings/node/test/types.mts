@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Only compiled: index.d.ts accepts typical programs, and declares exactly the members that exist.
 import Database, { Database as Named, ObjectId, SqliteError } from '../index.js';
+import { Descending, decodeTuple, encodeTuple } from '../index.js';
 import type { Bucket } from '../lib/bucket.js';
 import type { ChangeStream } from '../lib/changes.js';
 import type { Collection } from '../lib/collection.js';
@@ -46,3 +47,6 @@ new Database('old.sdb', { compatibility: '0.3' }).backupIncremental('copy').comm
 (await db.backupIncrementalAsync('copy', { progress: s => s.doneBytes })).commit satisfies number;
 new SqliteError('', '').code satisfies string;
 process.on('warning', warning => (warning as Database.SdbWarning).code satisfies 'SDB_WARNING');
+encodeTuple(decodeTuple(encodeTuple(['a', new Descending(1n), null]))) satisfies Buffer;
+// @ts-expect-error: only a Descending reverses a field
+encodeTuple([{ value: 1 }]);

@@ -56,6 +56,11 @@ from ._queue import Message as Message, Queue as Queue, QueueStats as QueueStats
 from ._snapshot import Snapshot as Snapshot, SnapshotInfo as SnapshotInfo
 from ._storage import KeyspaceStats as KeyspaceStats
 from ._topic import Record as Record, Topic as Topic
+from ._tuple import (
+    Descending as Descending,
+    decode_tuple as decode_tuple,
+    encode_tuple as encode_tuple,
+)
 from ._values import (
     PARSE_COLNAMES as PARSE_COLNAMES,
     PARSE_DECLTYPES as PARSE_DECLTYPES,

@@ -36,6 +36,7 @@ echo '{}' >package.json
 must "npm installs the package under the name sdb" \
     npm install --no-audit --no-fund --offline --cache "${work:?}/cache" "sdb@file:$package"
 cp -R "$top/bindings/node/test" "$top/bindings/node/examples" . && chmod -R u+w test examples
+export srcdir="$top" # the tests read tests/golden
 cp "$tests"/*.js "$tests/skipped.txt" test && mv test/browser.test.js test/chromium.js
 run_tests test/*.test.js
 
