@@ -13,7 +13,7 @@ enum data_form {
     /* These two write bytes that do not fit them as 0x and hex digits. */
     DATA_TUPLE,
     DATA_COUNTER, /* a value of SDB_MERGE_ADD, in decimal; only for output */
-    /* Only for output to a person: short binary data is x'…', and a likely counter has its value. */
+    /* For a person to read: short binary data is x'…', and a likely counter has its value. */
     DATA_READABLE_KEY,
     DATA_READABLE_VALUE
 };

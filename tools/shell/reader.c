@@ -196,6 +196,7 @@ static bool may_be_capitalized_command(struct span verb, struct span rest)
         return is_one_of(second, "to") && ahead.at < ahead.end && *ahead.at >= '0' &&
                *ahead.at <= '9';
     if (is_one_of(verb, "commit savepoint")) return false;
+    if (is_one_of(second, "call load")) return false; /* the next line may make it Cypher */
     return lexeme_read(second.at, span_size(second)).kind != LEXEME_KEYWORD &&
            has_few_operands(rest, is_one_of(verb, "explain") ? 2 : 1);
 }
