@@ -123,7 +123,6 @@ typedef struct bench_engine {
     const char *tunables; /* the tuning flags that it obeys */
     bool can_direct;      /* it heeds bench_setup.direct */
     bool can_compress;    /* it heeds bench_setup.codec */
-    size_t compressed_entry_max; /* the value of a larger entry is stored raw; 0: no limit */
     const bench_queue_calls *queue; /* NULL: its reads come one after the other */
 
     /* The library's version, as text. */

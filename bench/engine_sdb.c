@@ -17,7 +17,6 @@
 #include <string.h>
 
 enum { PATH_SIZE = 4096, MAP_FACTOR = 8 };
-enum { LEAF_ENTRY_MAX = 8192 / 4 }; /* of a key and a value; sdb compresses only pages */
 
 struct bench_db {
     sdb_db *db;
@@ -484,7 +483,6 @@ static void cursor_close(bench_session *session)
 #define CALLS                                                                                      \
     .can_direct = true, .can_compress = true, .queue = &queue_calls, .version = version,           \
     .level = level_size, .transaction_begin = transaction_begin, .get_many = get_many,             \
-    .compressed_entry_max = LEAF_ENTRY_MAX,                                                        \
     .files = "bench.sdb bench.sdb-wal bench.sdb-new", .counters = counters, .merge = merge,        \
     .close = db_close, .checkpoint = settle, .session_open = session_open,                         \
     .session_close = session_close, .write_begin = write_begin, .write_commit = write_commit,      \

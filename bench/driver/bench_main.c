@@ -65,32 +65,14 @@ static bench_answer resume(struct run *run, bench_stage *stage)
     return BENCH_OK;
 }
 
-static bool compresses_values(const bench_config *config, const bench_engine *engine)
-{
-    const size_t size = config->generator.key_size + config->generator.value_size;
-
-    return config->codec != BENCH_CODEC_NONE && engine->can_compress &&
-           (engine->compressed_entry_max == 0 || size <= engine->compressed_entry_max);
-}
-
-static void note_raw_values(struct run *run, const bench_engine *engine)
-{
-    if (run->config.codec != BENCH_CODEC_NONE && engine->can_compress &&
-        !compresses_values(&run->config, engine))
-        bench_note(run->notes, "%s stores values of %zu bytes uncompressed: it compresses only "
-                               "entries of up to %zu bytes", engine->name,
-                   run->config.generator.value_size, engine->compressed_entry_max);
-}
-
 static void print_head(struct run *run, const bench_stage *stage)
 {
     bool compresses = false;
     char version[64];
 
-    note_raw_values(run, stage->engine);
     if (run->flags.json) return;
     for (size_t i = 0; i < run->flags.engine_count; i++)
-        compresses |= compresses_values(&run->config, run->flags.engines[i]);
+        compresses |= run->config.codec != BENCH_CODEC_NONE && run->flags.engines[i]->can_compress;
     if (!run->has_head) bench_db_bench_head(&run->config, compresses);
     run->has_head = true;
     stage->engine->version(version, sizeof version);
@@ -186,7 +168,6 @@ static bench_answer run_workload(struct run *run, bench_stage *stage, size_t at)
         return BENCH_OK;
     }
     if (workload->fresh) choose_data_set(run, workload);
-    if (workload->large) note_raw_values(run, engine);
     if (workload->kind == BENCH_KIND_COMPACT && !stage->is_unsettled)
         bench_note(run->notes, "%s times only what is left: pending work was finished before it, "
                                "and may have compacted everything", workload->name);

@@ -20,6 +20,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/extent_batch.h"
 #include "engine/pager/pool.h"
 
 enum { ALIGNMENT = 4096 };
@@ -161,14 +162,15 @@ sdb_status sdb__bulk_write(struct bulk *b)
     return status;
 }
 
-sdb_status sdb__bulk_extent(struct bulk *b, const void *data, uint64_t size, uint64_t *out_id)
+sdb_status sdb__bulk_extent(struct bulk *b, struct packing how, const void *data, uint64_t size,
+                            uint64_t *out_id)
 {
     struct pager *p = b->pager;
     struct extent extent;
     sdb_status status;
 
     TRY(sdb__mem_reserve(p->allocator, &b->pages, &b->capacity, b->count + 1, sizeof *b->pages));
-    TRY(sdb__pager_extent_write(p, data, size, &extent));
+    TRY(sdb__extent_write_value(p, how, data, size, &extent));
     status = sdb__pool_take_id(p, out_id);
     if (status != SDB_OK) {
         sdb__pager_extent_discard(p, &extent);
@@ -188,6 +190,7 @@ sdb_status sdb__bulk_adopt(struct bulk *b)
     size_t i = 0;
 
     assert(b->written == b->count);
+    for (size_t k = 0; k < b->count; k++) pool_note_entry(b->pager, b->pages[k].entry.place);
     (void)pthread_mutex_lock(&b->pager->map_lock);
     while (i < b->count &&
            (status = sdb__map_set(map, b->pages[i].id, b->pages[i].entry, map->epoch, false)) ==

@@ -41,8 +41,8 @@ struct bulk {
  */
 SDB_MUST_USE sdb_status sdb__bulk_page(struct bulk *b, struct page *out_page);
 /* Writes an extent, which is adopted or given back with the pages. */
-SDB_MUST_USE sdb_status sdb__bulk_extent(struct bulk *b, const void *data, uint64_t size,
-                                         uint64_t *out_id);
+SDB_MUST_USE sdb_status sdb__bulk_extent(struct bulk *b, struct packing how, const void *data,
+                                         uint64_t size, uint64_t *out_id);
 /* Writes those pages that stand in memory still. */
 SDB_MUST_USE sdb_status sdb__bulk_write(struct bulk *b);
 /*

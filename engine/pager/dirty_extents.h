@@ -26,9 +26,6 @@ struct dirty_extents {
     uint64_t largest_redo_bytes;    /* since the last cut; it is not in the totals */
 };
 
-typedef sdb_status (*extent_write_fn)(struct pager *p, const void *data, uint64_t size,
-                                      struct extent *out_extent);
-
 /* Like sdb__pager_extent_write, but a copy of the data may stay in memory until a checkpoint. */
 SDB_MUST_USE sdb_status sdb__pager_extent_write_back(struct pager *p, const void *data,
                                                      uint64_t size, struct extent *out_extent);
@@ -82,6 +79,10 @@ SDB_MUST_USE sdb_status sdb__extent_allocate(struct pager *p, uint64_t size, uin
                                              struct extent *out_extent);
 SDB_MUST_USE sdb_status sdb__extent_store(struct pager *p, const struct extent *extent,
                                           const void *data);
+/* Reads or writes a part of an extent's stored bytes, through the file's cipher if it has one. */
+SDB_MUST_USE sdb_status sdb__extent_transfer(struct pager *p, enum io_kind kind,
+                                             const struct extent *extent, uint64_t at,
+                                             void *memory, uint64_t size);
 /* The digest for sdb__extent_allocate. */
 uint64_t sdb__extent_digest(const struct pager *p, const void *data, uint64_t size);
 

@@ -10,7 +10,7 @@
  *   adopted one is dropped.
  * Costs: one write or read of the whole length, in pieces of EXTENT_PIECE that are in flight
  * together.
- * Not here: caching (extent_cache.c), compression.
+ * Not here: caching (extent_cache.c), compressing (extent_batch.c).
  */
 #include "engine/pager/pool.h"
 
@@ -22,6 +22,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/extent_prefetch.h"
+#include "engine/pager/value_codec.h"
 
 enum { EXTENT_PIECE = 4 * 1024 * 1024, EXTENT_PIECES = 8 };
 
@@ -79,9 +80,8 @@ static sdb_status transfer(const struct sealed_run *run, enum io_kind kind, uint
     return move(run->context, kind, offset, memory, size);
 }
 
-/* Moves a part of an extent's data, and encrypts or decrypts it if the file has a cipher. */
-static sdb_status move_data(struct pager *p, enum io_kind kind, const struct extent *extent,
-                            uint64_t at, void *memory, uint64_t size)
+sdb_status sdb__extent_transfer(struct pager *p, enum io_kind kind, const struct extent *extent,
+                                uint64_t at, void *memory, uint64_t size)
 {
     struct cipher *cipher = sdb__io_cipher(p->options.file);
     const struct sealed_run run = {transfer, p, p->options.file, place_offset(extent->place),
@@ -132,7 +132,7 @@ sdb_status sdb__extent_store(struct pager *p, const struct extent *extent, const
     const bool clears_padding = atomic_load(&p->is_erasing);
 
     TRY(sdb__pool_clear_last_block(p, extent->place));
-    TRY(move_data(p, IO_WRITE, extent, 0, (void *)(uintptr_t)data, extent->size));
+    TRY(sdb__extent_transfer(p, IO_WRITE, extent, 0, (void *)(uintptr_t)data, extent->size));
     if (clears_padding) sdb__pool_note_written(p, extent->place);
     return SDB_OK;
 }
@@ -163,6 +163,7 @@ sdb_status sdb__pager_extent_adopt(struct pager *p, const struct extent *extent,
     sdb_status status;
 
     TRY(sdb__pool_take_id(p, &id));
+    pool_note_entry(p, extent->place);
     (void)pthread_mutex_lock(&p->map_lock);
     status = sdb__map_set(&p->map, id, entry, p->map.epoch, false);
     if (status != SDB_OK) sdb__pool_give_id_locked(p, id);
@@ -179,8 +180,7 @@ static sdb_status find_locked(struct pager *p, uint64_t id, uint64_t size,
     struct map_entry entry;
 
     TRY(pool_find_locked(p, id, &entry));
-    if (entry.place == 0 || place_kind(entry.place) != PLACE_EXTENT ||
-        place_blocks(entry.place) != stored_blocks(p->options.file, size))
+    if (!place_fits_value(p->options.file, entry.place, size))
         return FAIL(SDB_CORRUPT,
                     "%s: extent %llu of %llu bytes is referenced but does not exist: run sdb "
                     "check, then restore a backup",
@@ -245,24 +245,69 @@ void sdb__pager_extent_discard(struct pager *p, const struct extent *extent)
     if (!sdb__dirty_extents_release(p, extent->place, true)) sdb__pool_untake(p, extent->place);
 }
 
+static sdb_status fail_corrupt_value(const struct pager *p, const struct extent *extent)
+{
+    return FAIL(SDB_CORRUPT,
+                "%s: a large value of %llu bytes at byte %llu is corrupt (checksum): run sdb "
+                "check, then restore a backup",
+                sdb__io_path(p->options.file), (unsigned long long)extent->size,
+                (unsigned long long)place_offset(extent->place));
+}
+
+struct packed_extent {
+    struct pager *pager;
+    const struct extent *extent;
+};
+
+static sdb_status read_packed_range(void *context, uint64_t offset, void *to, size_t size)
+{
+    const struct packed_extent *packed = context;
+
+    return sdb__extent_transfer(packed->pager, IO_READ, packed->extent, offset, to, size);
+}
+
+/* Decompresses a range. The checksum is verified if that is the whole value. */
+static sdb_status read_packed(struct pager *p, const struct extent *extent, uint64_t offset,
+                              size_t size, void *memory)
+{
+    const struct cipher *cipher = sdb__io_cipher(p->options.file);
+    struct packed_extent packed = {p, extent};
+    const struct value_decoder decoder = {
+        p->allocator, sdb__pool_room_get(p),
+        {read_packed_range, &packed, run_capacity(cipher, place_bytes(extent->place))},
+        extent->size};
+    uint64_t digest = extent->checksum;
+
+    if (!decoder.room) return SDB_NOMEM;
+    const sdb_status status = size == extent->size
+                                  ? sdb__value_decode(&decoder, memory, &digest)
+                                  : sdb__value_decode_range(&decoder, offset, size, memory);
+
+    sdb__pool_room_put(p, decoder.room);
+    if (status == SDB_CORRUPT || (status == SDB_OK && !cipher && digest != extent->checksum &&
+                                  !MUTANT(compressed_checksum_ignored)))
+        return fail_corrupt_value(p, extent);
+    return status;
+}
+
 sdb_status sdb__pager_extent_read(struct pager *p, const struct extent *extent, void *memory)
 {
-    const sdb_status status = move_data(p, IO_READ, extent, 0, memory, extent->size);
+    if (place_is_packed_extent(extent->place))
+        return read_packed(p, extent, 0, (size_t)extent->size, memory);
+    const sdb_status status = sdb__extent_transfer(p, IO_READ, extent, 0, memory, extent->size);
 
     if (status != SDB_OK && (status != SDB_CORRUPT || !p->map.has_seals)) return status;
     if ((p->map.has_seals ? status != SDB_OK
                           : sdb__digest(memory, extent->size, 0) != extent->checksum) &&
         !MUTANT(extent_checksum_ignored))
-        return FAIL(SDB_CORRUPT,
-                    "%s: a large value of %llu bytes at byte %llu is corrupt (checksum): run sdb "
-                    "check, then restore a backup",
-                    sdb__io_path(p->options.file), (unsigned long long)extent->size,
-                    (unsigned long long)place_offset(extent->place));
+        return fail_corrupt_value(p, extent);
     return SDB_OK;
 }
 
 sdb_status sdb__pager_extent_peek(struct pager *p, const struct extent *extent, uint64_t offset,
                                   size_t size, void *memory)
 {
-    return move_data(p, IO_READ, extent, offset, memory, size);
+    return place_is_packed_extent(extent->place)
+               ? read_packed(p, extent, offset, size, memory)
+               : sdb__extent_transfer(p, IO_READ, extent, offset, memory, size);
 }

@@ -14,6 +14,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/pool.h"
+#include "engine/pager/value_codec.h"
 
 /* These suffice for the small columns on both sides of a large one, and for their checksums. */
 enum { RANGES_MAX = 4, RANGE_BYTES_MAX = 16384 };
@@ -259,9 +260,21 @@ static bool is_admitted(struct pager *p, const struct cached_extent *entry)
             is_likely_reread(p, entry)) && !sdb__pager_extents_are_uncached();
 }
 
+static_assert((int)VALUE_PIECE <= (int)RANGE_BYTES_MAX, "a piece can be cached");
+
+/* A piece is decompressed whole, so the reads of its other bytes should find it in the cache. */
+static void widen_to_pieces(const struct extent *extent, uint64_t *offset, size_t *size)
+{
+    const uint64_t end = value_piece_count(*offset + *size) * VALUE_PIECE;
+
+    *offset -= *offset % VALUE_PIECE;
+    *size = (size_t)((end < extent->size ? end : extent->size) - *offset);
+}
+
 sdb_status sdb__extent_cache_load(struct pager *p, uint64_t id, const struct extent *extent,
                                   uint64_t offset, size_t size, struct cached_extent **out_entry)
 {
+    if (place_is_packed_extent(extent->place)) widen_to_pieces(extent, &offset, &size);
     struct cached_extent *entry = sdb__mem_alloc(p->allocator, sizeof *entry + size);
     sdb_status status;
 

@@ -44,7 +44,8 @@ uint64_t sdb__extent_cache_stamp(const struct pager *pager);
 /*
  * Reads a range of an extent into a pinned entry; `offset` is a multiple of SPACE_BLOCK. The cache
  * keeps the entry if `id` still names the extent, and its size and earlier reads qualify it. `id`
- * may be PAGE_NONE. The caller holds no latch. Errors are those of sdb__pager_extent_read.
+ * may be PAGE_NONE. The caller holds no latch. Errors are those of sdb__pager_extent_read. For a
+ * compressed extent, the entry has the uncompressed bytes of all pieces that the range overlaps.
  */
 SDB_MUST_USE sdb_status sdb__extent_cache_load(struct pager *pager, uint64_t id,
                                                const struct extent *extent, uint64_t offset,

@@ -81,8 +81,8 @@ bool sdb__map_place_is_valid(const struct superblock *superblock, uint64_t id, u
     if (!map_is_inside(superblock, place) || id >= superblock->page_limit || id == 0) return false;
     if (place_kind(place) == PLACE_PACKED)
         return place_blocks(place) < page_blocks && (superblock->features & FEATURE_PACKING);
-    return place_kind(place) == PLACE_PAGE ? place_blocks(place) == page_blocks
-                                           : place_kind(place) == PLACE_EXTENT;
+    if (place_is_packed_extent(place)) return superblock->features & FEATURE_COMPRESSED_VALUES;
+    return place_kind(place) == PLACE_EXTENT || place_blocks(place) == page_blocks;
 }
 
 /* Takes over one entry of chunk bytes. */

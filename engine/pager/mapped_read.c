@@ -138,7 +138,8 @@ struct mapped_slot *sdb__mapped_load_extent(struct pager *p, uint64_t id,
 {
     struct mapped_slot *slot = NULL;
 
-    if (!mapped_reads_are_on(p) || id == PAGE_NONE || sdb__pager_extents_are_uncached())
+    if (!mapped_reads_are_on(p) || id == PAGE_NONE || sdb__pager_extents_are_uncached() ||
+        place_is_packed_extent(extent->place))
         return NULL;
     (void)pthread_mutex_lock(&p->map_lock);
     const struct map_entry entry = pool_entry_locked(p, id);

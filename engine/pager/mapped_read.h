@@ -2,9 +2,9 @@
 /*
  * mapped_read.h: reading stored pages and extents through a mapping of the file, without a copy.
  *
- * It serves uncompressed pages that are not in the cache and have no buffered changes, and extents
- * that have been written. Each is verified at its first use. When a call here returns false or
- * NULL, the caller reads through the cache, which also reports any damage.
+ * It serves uncompressed pages that are not in the cache and have no buffered changes, and
+ * uncompressed extents that have been written. Each is verified at its first use. When a call here
+ * returns false or NULL, the caller reads through the cache, which also reports any damage.
  *
  * There are two ways to keep a reader from seeing blocks that were reused:
  *

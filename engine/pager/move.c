@@ -228,7 +228,8 @@ static sdb_status move_extent(struct pager *p, uint64_t id, uint64_t size)
     if (!memory) return SDB_NOMEM;
     status = sdb__pool_queue_get(p, &queue);
     if (status == SDB_OK) {
-        status = sdb__pool_take(p, place_bytes(from.place), PLACE_EXTENT, &to.place);
+        status = sdb__pool_take(p, place_bytes(from.place), (enum place_kind)place_kind(from.place),
+                                &to.place);
         if (status == SDB_OK) {
             if (!size && is_backwards(p, from.place, to.place)) {
                 sdb__pool_untake(p, to.place);
@@ -269,6 +270,7 @@ sdb_status sdb__pager_erase_padding(struct pager *p, uint64_t id, uint64_t size)
         bool found;
 
         TRY(sdb__pager_extent_find(p, id, size, &extent));
+        if (place_is_packed_extent(extent.place)) return SDB_OK; /* it was written with zeros */
         TRY(sdb__pool_find_padding(p, extent.place, size, false, &found));
         if (found) TRY(move_extent(p, id, size));
         else if (sdb__pool_entry(p, id).place == extent.place) return SDB_OK;

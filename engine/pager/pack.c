@@ -83,15 +83,14 @@ uint8_t *sdb__pack_room_page(struct pack_room *room, unsigned index)
 
 /* ---- packing ------------------------------------------------------------------------------ */
 
-/* Packs `bytes` of room->spare into to[0…most). The size, or 0 if it does not fit. */
-static size_t squeeze(struct pack_room *room, struct packing how, size_t bytes, uint8_t *to,
-                      size_t most)
+size_t sdb__pack_bytes(struct pack_room *room, struct packing how, const uint8_t *from,
+                       size_t bytes, uint8_t *to, size_t most)
 {
     size_t size;
 
     if (how.algorithm == PACK_LZ4)
-        return (size_t)LZ4_compress_fast_extState(room->lz4, (const char *)room->spare,
-                                                  (char *)to, (int)bytes, (int)most, 1);
+        return (size_t)LZ4_compress_fast_extState(room->lz4, (const char *)from, (char *)to,
+                                                  (int)bytes, (int)most, 1);
     if (!room->zstd) room->zstd = ZSTD_createCCtx();
     if (!room->zstd) return 0;
     (void)ZSTD_CCtx_reset(room->zstd, ZSTD_reset_session_and_parameters);
@@ -102,7 +101,7 @@ static size_t squeeze(struct pack_room *room, struct packing how, size_t bytes, 
     if (how.dictionary &&
         ZSTD_isError(ZSTD_CCtx_refCDict(room->zstd, sdb__dictionary_pack(how.dictionary))))
         return 0;
-    size = ZSTD_compress2(room->zstd, to, most, room->spare, bytes);
+    size = ZSTD_compress2(room->zstd, to, most, from, bytes);
     return ZSTD_isError(size) ? 0 : size;
 }
 
@@ -118,7 +117,7 @@ size_t sdb__pack(struct pack_room *room, struct packing how, const uint8_t *page
     else
         memcpy(room->spare, page, bytes);
     if (how.dictionary && !sdb__dictionary_pack(how.dictionary)) how.dictionary = NULL;
-    size = squeeze(room, how, bytes, to + PACK_HEAD, most);
+    size = sdb__pack_bytes(room, how, room->spare, bytes, to + PACK_HEAD, most);
     if (size == 0) return 0;
     put_u32(to, (uint32_t)size);
     if (how.dictionary) algorithm = PACK_ZSTD_WITH | how.dictionary->number << 8;
@@ -129,6 +128,38 @@ size_t sdb__pack(struct pack_room *room, struct packing how, const uint8_t *page
 }
 
 /* ---- unpacking ---------------------------------------------------------------------------- */
+
+static sdb_status need_zstd_decoder(struct pack_room *room)
+{
+    if (!room->unzstd) room->unzstd = ZSTD_createDCtx();
+    return room->unzstd ? SDB_OK
+                        : FAIL(SDB_NOMEM, "out of memory: cannot create a Zstandard context");
+}
+
+/* LZ4 or Zstandard without a dictionary. *out_made is as for release. */
+static sdb_status expand_bytes(struct pack_room *room, uint32_t algorithm, const uint8_t *from,
+                               size_t size, uint8_t *to, size_t capacity, size_t *out_made)
+{
+    if (algorithm == PACK_LZ4) {
+        int answer = LZ4_decompress_safe((const char *)from, (char *)to, (int)size, (int)capacity);
+
+        *out_made = answer > 0 ? (size_t)answer : 0;
+        return SDB_OK;
+    }
+    TRY(need_zstd_decoder(room));
+    *out_made = ZSTD_decompressDCtx(room->unzstd, to, capacity, from, size);
+    return SDB_OK;
+}
+
+sdb_status sdb__unpack_bytes(struct pack_room *room, unsigned algorithm, const uint8_t *from,
+                             size_t size, uint8_t *to, size_t to_size)
+{
+    size_t made = 0;
+
+    if (algorithm != PACK_LZ4 && algorithm != PACK_ZSTD) return SDB_CORRUPT;
+    TRY(expand_bytes(room, algorithm, from, size, to, to_size, &made));
+    return made == to_size ? SDB_OK : SDB_CORRUPT;
+}
 
 /* Unpacks room->spare with the dictionary that a head names. *out_wrong: as of release. */
 static sdb_status unpack_with(struct pack_room *room, uint32_t number, uint8_t *memory,
@@ -156,21 +187,14 @@ static sdb_status release(struct pack_room *room, uint32_t algorithm, size_t pac
                           size_t *out_made, const char **out_wrong)
 {
     *out_made = 0;
-    if (algorithm != PACK_LZ4 && !room->unzstd && !(room->unzstd = ZSTD_createDCtx()))
-        return FAIL(SDB_NOMEM, "out of memory: cannot create a Zstandard context");
-    if (algorithm == PACK_LZ4) {
-        int answer = LZ4_decompress_safe((const char *)room->spare, (char *)to, (int)packed,
-                                         (int)room->page_size);
-
-        if (answer > 0) *out_made = (size_t)answer;
-    } else if (algorithm == PACK_ZSTD) {
-        *out_made = ZSTD_decompressDCtx(room->unzstd, to, room->page_size, room->spare, packed);
-    } else if ((algorithm & 0xff) == PACK_ZSTD_WITH) {
-        return unpack_with(room, algorithm >> 8, to, packed, out_made, out_wrong);
-    } else {
+    if (algorithm == PACK_LZ4 || algorithm == PACK_ZSTD)
+        return expand_bytes(room, algorithm, room->spare, packed, to, room->page_size, out_made);
+    if ((algorithm & 0xff) != PACK_ZSTD_WITH) {
         *out_wrong = "unknown compression method";
+        return SDB_OK;
     }
-    return SDB_OK;
+    TRY(need_zstd_decoder(room));
+    return unpack_with(room, algorithm >> 8, to, packed, out_made, out_wrong);
 }
 
 /* Is the number of packed bytes that a head of `size` bytes in whole blocks says possible? */

@@ -223,6 +223,16 @@ void sdb__pager_need_feature(struct pager *p, uint32_t feature)
     atomic_fetch_or(&p->features, feature);
 }
 
+bool sdb__pager_has_feature(struct pager *p, uint32_t feature)
+{
+    if (atomic_load(&p->features) & feature) return true;
+    (void)pthread_mutex_lock(&p->map_lock);
+    const bool has = p->superblock.features & feature;
+
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return has;
+}
+
 void sdb__pager_drop_feature(struct pager *p, uint32_t feature)
 {
     atomic_fetch_and(&p->features, ~feature);

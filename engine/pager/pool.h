@@ -17,6 +17,7 @@
 #include <stdatomic.h>
 #include <stddef.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/policy.h"
 #include "engine/io/file_view.h"
 #include "engine/pager/dirty_extents.h"
@@ -264,6 +265,13 @@ SDB_MUST_USE static inline sdb_status pool_find_locked(struct pager *p, uint64_t
 
     *out_entry = status == SDB_OK ? pool_entry_locked(p, id) : (struct map_entry){0, 0};
     return status;
+}
+
+/* Called before the map gets an extent, so that each checkpoint with it has its feature. */
+static inline void pool_note_entry(struct pager *p, uint64_t place)
+{
+    if (place_is_packed_extent(place) && !MUTANT(compressed_value_sets_no_feature))
+        sdb__pager_need_feature(p, FEATURE_COMPRESSED_VALUES);
 }
 
 /* Undoes a take whose place nothing refers to yet. */

@@ -23,15 +23,21 @@ struct sealed_run sdb__stored_run(struct io_queue *queue, struct io_file *file, 
                                place_bytes(at.place), at.checksum};
 }
 
-sdb_status sdb__stored_read(struct io_queue *queue, struct io_file *file, struct map_entry at,
-                            void *to, size_t size)
+sdb_status sdb__stored_read_range(struct io_queue *queue, struct io_file *file, struct map_entry at,
+                                  uint64_t offset, void *to, size_t size)
 {
     const struct sealed_run run = sdb__stored_run(queue, file, at);
     struct cipher *cipher = sdb__io_cipher(file);
 
-    if (cipher) return cipher->read_run(cipher, &run, 0, to, size);
-    TRY(sdb__io_read(queue, file, to, size, run.offset));
-    return sdb__digest(to, size, 0) == at.checksum ? SDB_OK : SDB_CORRUPT;
+    return cipher ? cipher->read_run(cipher, &run, offset, to, size)
+                  : sdb__io_read(queue, file, to, size, run.offset + offset);
+}
+
+sdb_status sdb__stored_read(struct io_queue *queue, struct io_file *file, struct map_entry at,
+                            void *to, size_t size)
+{
+    TRY(sdb__stored_read_range(queue, file, at, 0, to, size));
+    return sdb__io_cipher(file) || sdb__digest(to, size, 0) == at.checksum ? SDB_OK : SDB_CORRUPT;
 }
 
 sdb_status sdb__stored_write(struct io_queue *queue, struct io_file *file, struct map_entry *at,

@@ -28,6 +28,10 @@ struct sealed_run sdb__stored_run(struct io_queue *queue, struct io_file *file,
 /* Reads and verifies a run. SDB_CORRUPT has no message that is fit for a user. */
 SDB_MUST_USE sdb_status sdb__stored_read(struct io_queue *queue, struct io_file *file,
                                          struct map_entry at, void *to, size_t size);
+/* Reads a range of a run. Only decryption verifies it. */
+SDB_MUST_USE sdb_status sdb__stored_read_range(struct io_queue *queue, struct io_file *file,
+                                               struct map_entry at, uint64_t offset, void *to,
+                                               size_t size);
 /* Writes a run to at->place, and sets at->checksum. */
 SDB_MUST_USE sdb_status sdb__stored_write(struct io_queue *queue, struct io_file *file,
                                           struct map_entry *at, const void *data, size_t size);

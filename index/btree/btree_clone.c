@@ -66,7 +66,7 @@ static sdb_status clone_extent(struct btree_clone *c, uint64_t *id, uint64_t siz
     TRY(end_if_corrupt(sdb__pager_extent_find(c->source->pager, *id, size, &extent)));
     TRY(sdb__buffer_reserve(c->allocator, &c->value, (size_t)size));
     TRY(end_if_corrupt(sdb__pager_extent_read(c->source->pager, &extent, c->value.data)));
-    return sdb__bulk_extent(&c->bulk, c->value.data, size, id);
+    return sdb__bulk_extent(&c->bulk, c->value_packing, c->value.data, size, id);
 }
 
 /* Copies what the cells of a node refer to, and enters the new ids. */

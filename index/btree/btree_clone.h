@@ -13,6 +13,7 @@ struct btree_clone {
     const struct btree *source, *target; /* the target is empty, and no other thread changes it */
     /* Optional. Called before each page or extent is read. Any status but SDB_OK ends the copy. */
     sdb_status (*poll)(struct btree_clone *clone, uint64_t bytes);
+    struct packing value_packing;        /* optional: of the target's large values */
     struct bulk bulk;                    /* all pages but the root, and the extents */
     struct buffer root, value;
     uint64_t pages_left; /* bounds the work on a damaged tree */

@@ -20,12 +20,10 @@ for engine in sdb sdb-lsm; do
     bench --engine=$engine --benchmarks=fillseq,stats --compression_type=lz4 --value_size=2032
     like "$status:$err:$out" '0::*(compressible to 1016 bytes)*' "$engine compresses 2,048 bytes"
     ok "and the file shows it" test "$(counter file.used.bytes)" -lt $((500 * 2032))
-    bench --engine=$engine --benchmarks=fillseq,stats --compression_type=lz4 --value_size=2033
-    like "$err:$out" '*values of 2033 bytes uncompressed*:*(stored uncompressed)*' "but not more"
-    ok "and the file shows it" test "$(counter file.used.bytes)" -gt $((500 * 2033))
+    bench --engine=$engine --benchmarks=fillseq,stats --compression_type=lz4 --value_size=4000
+    like "$status:$err:$out" '0::*(compressible to 2000 bytes)*' "and large values"
+    ok "and the file shows it" test "$(counter file.used.bytes)" -lt $((500 * 3000))
 done
-bench --benchmarks=fillseq,fill100K --compression_type=lz4
-like "$err" '*values of 100000 bytes uncompressed*' "nor the values of fill100K"
 
 # All entries fit the memtable, so only a checkpoint or a compaction writes pages.
 for direct in 0 1; do

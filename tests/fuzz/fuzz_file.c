@@ -19,6 +19,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mem.h"
 #include "engine/pager/kept.h"
+#include "engine/pager/value_codec.h"
 #include "index/kv/core/database.h"
 #include "index/kv/verify/verify.h"
 
@@ -262,6 +263,18 @@ static uint8_t *behind_key(const struct bytes_of *f, uint8_t *page, unsigned slo
     return offset + size <= page_size_of(f) ? page + offset : NULL;
 }
 
+/* The bytes that the checksum of a value's extent covers; 0 if that cannot be told. */
+static uint64_t checksummed_size(const struct bytes_of *f, uint64_t place, uint64_t value_size)
+{
+    const uint64_t last = value_table_bytes(value_size) - VALUE_OFFSET_BYTES;
+
+    if (place_kind(place) == PLACE_EXTENT) return value_size;
+    if (!place_is_packed_extent(place) || last > f->size) return 0;
+    const uint8_t *table = at_place(f, place, (size_t)last + VALUE_OFFSET_BYTES);
+
+    return table ? get_u32(table + last) : 0;
+}
+
 /* Puts the checksums of the extents right that a leaf names. */
 static void seal_extents(const struct bytes_of *f, uint8_t *page)
 {
@@ -270,9 +283,11 @@ static void seal_extents(const struct bytes_of *f, uint8_t *page)
 
         if (!value || get_u16(value) >> 14 != 1) continue;
         entry = entry_of(f, get_u64(value + 2));
-        if (!entry || get_u64(entry) >> 62 != 1 || get_u64(value + 10) > f->size) continue;
-        bytes = at_place(f, get_u64(entry), (size_t)get_u64(value + 10));
-        if (bytes) put_u64(entry + 8, sdb__digest(bytes, (size_t)get_u64(value + 10), 0));
+        const uint64_t size = entry ? checksummed_size(f, get_u64(entry), get_u64(value + 10)) : 0;
+
+        if (!size || size > f->size) continue;
+        bytes = at_place(f, get_u64(entry), (size_t)size);
+        if (bytes) put_u64(entry + 8, sdb__digest(bytes, (size_t)size, 0));
     }
 }
 

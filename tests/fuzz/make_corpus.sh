@@ -4,7 +4,7 @@
 # program SDB makes. The first byte of a seed is the target's own; see its head.
 set -eu
 sdb=$(cd "$(dirname "$1")" && pwd)/$(basename "$1")
-for target in dense file filter history import json load log merge shim sql tables; do
+for target in dense file filter history import json load log merge shim sql tables value; do
     mkdir -p "$2/fuzz_$target"
 done
 out=$(cd "$2" && pwd)
@@ -362,3 +362,9 @@ calls indexed-while-written  8 0 151  0 0 13
 calls detached-with-a-loose-keyspace  0 0 20  0 0 33  0 0 22  0 0 34
 calls empty-blob-in-a-key  0 1 16  1 0 10  32 3 0  4 0 26  120 0 2  0 0 21  0 0 19  2 0 255
 calls redefined-while-read  0 0 42  0 0 28  1 0 0  2 0 0  0 0 44  2 0 0  0 0 43  2 0 9  7 0 200
+
+# ---- compressed values: the rest of the size, the range, the table, the pieces -------------------
+printf '\0\0\360\10\0\0\0\14\0\0\0\0abc' | seed fuzz_value uncompressed 3
+printf '\0\0\123\10\0\0\0\24\0\0\0\1\37a\1\0\113\120aaaaa' | seed fuzz_value lz4 144
+printf '\100\0\367\14\0\0\0\27\0\0\0\32\0\0\0\2\50\265\57\375\0\40\3\0\2a\0bc' |
+    seed fuzz_value zstd-and-uncompressed 2

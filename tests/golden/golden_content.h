@@ -11,6 +11,8 @@
  * The packed golden database holds the keys "0000"…"0199" in the keyspaces "lz4" and "zstd",
  * which are compressed so. That with a dictionary holds GOLDEN_TEXTS texts in the keyspace "dict".
  *
+ * values1.sdb has "large" in the keyspaces "lz4" and "zstd", with the bytes of golden_fill_pieces.
+ *
  * The one with snapshots holds the key "one" in the keyspace "first", with the value "1"; so does
  * its snapshot "one". Its snapshot "numbers" holds the keys "0000"…"0199" there.
  *
@@ -51,6 +53,20 @@ static inline size_t golden_text(char to[GOLDEN_TEXT_ROOM], unsigned i)
 static inline void golden_fill(uint8_t *to, size_t size, unsigned i)
 {
     for (size_t at = 0; at < size; at++) to[at] = (uint8_t)(i + at);
+}
+
+enum { GOLDEN_PIECES_BYTES = 2 * 16384 + 1000 };
+
+/* Two pieces that shrink, and a short one that does not. */
+static inline void golden_fill_pieces(uint8_t to[GOLDEN_PIECES_BYTES])
+{
+    uint32_t state = 1;
+
+    golden_fill(to, GOLDEN_PIECES_BYTES, 7);
+    for (size_t at = GOLDEN_PIECES_BYTES - 1000; at < GOLDEN_PIECES_BYTES; at++) {
+        state = state * 1664525U + 1013904223U;
+        to[at] = (uint8_t)(state >> 24);
+    }
 }
 
 /* What makes sql1.sdb: each kind of value, key and entry once. */

@@ -129,6 +129,23 @@ static void make_packed(const char *path, sdb_options options)
     need(sdb_close(db));
 }
 
+static void make_compressed_values(const char *path, sdb_options options)
+{
+    static uint8_t large[GOLDEN_PIECES_BYTES];
+    sdb_keyspace_options how = SDB_KEYSPACE_OPTIONS_INIT;
+    sdb_keyspace *keyspace;
+    sdb_db *db;
+
+    golden_fill_pieces(large);
+    need(sdb_open(path, &options, &db));
+    for (unsigned i = 0; i < 2; i++) {
+        how.compression = i ? SDB_COMPRESSION_ZSTD : SDB_COMPRESSION_LZ4;
+        need(sdb_keyspace_make(db, i ? "zstd" : "lz4", &how, &keyspace));
+        need(sdb_put(NULL, keyspace, (sdb_slice){"large", 5}, (sdb_slice){large, sizeof large}));
+    }
+    need(sdb_close(db));
+}
+
 /*
  * A table with the numbers, of which the last is deleted above it, and a large value. With a time
  * to live the table says when half of it will have expired.
@@ -322,5 +339,7 @@ int main(int count, char **arguments)
     if (!is_there(path)) make_sql(path, golden_collated, options);
     (void)snprintf(path, sizeof path, "%s/chunks1.sdb", arguments[1]);
     if (!is_there(path)) make_sql(path, golden_chunks, options);
+    (void)snprintf(path, sizeof path, "%s/values1.sdb", arguments[1]);
+    if (!is_there(path)) make_compressed_values(path, options);
     return 0;
 }

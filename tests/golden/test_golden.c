@@ -17,6 +17,7 @@
 #include "engine/pager/superblock.h"
 #include "index/btree/node.h"
 #include "index/kv/lsm/lsm.h"
+#include "index/kv/read/read.h"
 #include "index/kv/writeset/ops.h"
 #include "wal/wal_format.h"
 
@@ -142,6 +143,37 @@ START_TEST(golden_packed_database_is_read_exactly)
     place(io, KV_PATH, bytes, size);
     IS(sdb__db_open(io, KV_PATH, &options, &db), SDB_INVALID);
     ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "use a newer sdb"));
+    sdb__io_free(io);
+}
+END_TEST
+
+START_TEST(golden_compressed_value_is_as_the_format_says)
+{
+    static uint8_t bytes[ROOM], wanted[GOLDEN_PIECES_BYTES], found[GOLDEN_PIECES_BYTES];
+    size_t size = read_golden("values1.sdb", bytes);
+    struct io *io = kv_disk(1);
+    sdb_options options = kv_options(0);
+    struct stored_value stored;
+    struct extent extent;
+
+    ck_assert_uint_eq(get_u32(bytes + 12), 1 << 20 | 17); /* features */
+    place(io, KV_PATH, bytes, size);
+    sdb_db *db = kv_open(io, &options);
+    sdb_keyspace *keyspace = kv_keyspace(db, _i ? "zstd" : "lz4");
+
+    golden_fill_pieces(wanted);
+    OK(sdb_get_copy(keyspace, TEXT("large"), found, sizeof found, &size));
+    ck_assert(size == sizeof wanted && memcmp(found, wanted, size) == 0);
+    OK(sdb__read_unless_large(keyspace, bytes_of(TEXT("large")), 0, NULL, &stored));
+    OK(sdb__pager_extent_find(db->pager, stored.extent_id, stored.size, &extent));
+    const uint8_t *table = bytes + (extent.place & ((UINT64_C(1) << 40) - 1)) * 512;
+
+    ck_assert(extent.place >> 62 == 3 && get_u32(table) == 16);
+    ck_assert(table[16] == 1 + _i && table[get_u32(table + 4)] == 1 + _i);
+    ck_assert(table[get_u32(table + 8)] == 0 && get_u32(table + 12) == get_u32(table + 8) + 1001);
+    ck_assert_uint_eq(sdb__digest(table, get_u32(table + 12), 0), extent.checksum);
+    kv_check_sound(db);
+    OK(sdb_close(db));
     sdb__io_free(io);
 }
 END_TEST
@@ -579,6 +611,7 @@ int main(void)
 
     tcase_add_test(cases, golden_database_is_read_exactly);
     tcase_add_loop_test(cases, golden_packed_database_is_read_exactly, 0, 2);
+    tcase_add_loop_test(cases, golden_compressed_value_is_as_the_format_says, 0, 2);
     tcase_add_loop_test(cases, golden_lsm_keyspace_is_read_exactly, 0, 2);
     tcase_add_test(cases, golden_database_with_a_dictionary_is_read_exactly);
     tcase_add_test(cases, golden_snapshots_are_read_exactly);

@@ -53,7 +53,7 @@ static const struct tool_option table[OPTION_TOTAL] = {
     [OPTION_PROGRESS_FD] = {"progress-fd", "FD",
                             .help = "write \"committed ROWS\" to FD after each commit"},
     [OPTION_COMPRESSION] = {"compression", "none|lz4|zstd[:LEVEL]",
-        .help = "page compression of a new keyspace (default none) or Parquet file"},
+        .help = "compression of a new keyspace (default none) or Parquet file"},
     [OPTION_ENGINE] = {"engine", "btree|lsm|lsm-leveled|lsm-tiered[:N]",
                        .help = "engine of a new keyspace; for a table also column, series"},
     [OPTION_TTL] = {"ttl", "DURATION|none", .help = "time to live, such as 30s, 15m, 12h or 7d"},

@@ -208,12 +208,9 @@ static sdb_status create_copy(struct clean_copy *c, const sdb_db *source)
 
 static sdb_status fill_copy(struct clean_copy *c, sdb_db *source)
 {
-    uint32_t features;
-
     TRY(begin_reading(c, source));
-    TRY(sdb__db_content_features(source, &features));
     TRY(create_copy(c, source));
-    sdb__pager_need_feature(c->db->pager, features);
+    TRY(sdb__db_inherit_features(c->db, source));
     /* A split leaves bytes behind of entries that a purge may remove. */
     sdb__pager_set_erasing(c->db->pager, true);
     c->db->next_keyspace = c->next_keyspace;
@@ -410,22 +407,20 @@ sdb_status sdb__clean_copy_to_memory(sdb_db *db, sdb_image_fn allocate, void *co
 sdb_status sdb__temporary_db_open(sdb_db *like, sdb_db **out_db)
 {
     sdb_stats stats = {.size = sizeof stats};
-    uint32_t features;
     sdb_db *db;
 
     TRY(sdb_stat(like, &stats));
-    TRY(sdb__db_content_features(like, &features));
     const sdb_options options = options_of_copy(like, (uint32_t)stats.page_size);
 
     TRY(sdb_open(":memory:", &options, &db));
-    const sdb_status status = sdb__overlay_begin(db->file);
+    sdb_status status = sdb__overlay_begin(db->file);
 
+    if (status == SDB_OK) status = sdb__db_inherit_features(db, like);
     if (status != SDB_OK) {
         ASIDE(sdb_close(db));
         return status;
     }
     sdb__overlay_limit_memory(db->file, (uint64_t)TEMPORARY_MEMORY_BYTES);
-    sdb__pager_need_feature(db->pager, features);
     *out_db = db;
     return SDB_OK;
 }

@@ -21,6 +21,7 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
+#include "index/kv/core/value_packing.h"
 #include "index/kv/db/content_features.h"
 #include "index/kv/extras/unlogged_copy.h"
 #include "index/kv/read/read.h"
@@ -84,7 +85,8 @@ static sdb_status copy_tree_pages(struct keyspace_copy *copy, sdb_keyspace *sour
 {
     sdb_db *db = target->db;
     struct btree_clone clone = {.allocator = db->allocator, .source = &source->tree,
-                                .target = &target->tree};
+                                .target = &target->tree,
+                                .value_packing = sdb__value_packing(db, target->tree.id, true)};
     sdb_status status;
 
     if (!sdb__share_hold(db)) return SDB_END;

@@ -20,6 +20,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
+#include "index/kv/core/value_packing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/cursor.h"
 #include "index/kv/txn/txn.h"
@@ -31,6 +32,7 @@ struct keyspace_fill {
     struct btree_clone clone; /* first, for its callback */
     struct unlogged_copy *copy;
     sdb_keyspace *source, *target;
+    struct packing value_packing;
     struct bulk bulk;
     struct btree_build build;
     struct buffer cell;
@@ -118,7 +120,8 @@ static sdb_status clone_pages(struct keyspace_fill *f)
     sdb_status status;
 
     f->clone = (struct btree_clone){.allocator = db->allocator, .source = &f->source->tree,
-                                    .target = &f->target->tree, .poll = poll_clone};
+                                    .target = &f->target->tree, .poll = poll_clone,
+                                    .value_packing = f->value_packing};
     if (!is_clone_usable(f) || sdb__keyspace_may_expire(f->source)) return SDB_END;
     status = sdb__btree_clone_write(&f->clone);
     if (status == SDB_OK)
@@ -181,7 +184,7 @@ static sdb_status add_to_tree(struct keyspace_fill *f, const struct kv_op *put)
     if (kind == NODE_EXTENT) {
         uint64_t id;
 
-        TRY(sdb__bulk_extent(&f->bulk, payload.data, payload.size, &id));
+        TRY(sdb__bulk_extent(&f->bulk, f->value_packing, payload.data, payload.size, &id));
         put_u64(reference, id);
         put_u64(reference + sizeof id, payload.size);
         payload = (struct bytes){reference, sizeof reference};
@@ -238,7 +241,8 @@ static sdb_status load_run(struct keyspace_fill *f)
 sdb_status sdb__unlogged_copy_keyspace(struct unlogged_copy *copy, sdb_keyspace *source,
                                        sdb_keyspace *target)
 {
-    struct keyspace_fill f = {.copy = copy, .source = source, .target = target};
+    struct keyspace_fill f = {.copy = copy, .source = source, .target = target,
+                              .value_packing = sdb__value_packing(copy->to, target->tree.id, true)};
     sdb_status status;
 
     assert(source->db == copy->from->db && target->db == copy->to);

@@ -382,6 +382,7 @@ sdb_status sdb__read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, u
     struct value_range range = {offset, size};
     struct reading r = {.db = txn->db, .key = bytes_of(key), .snapshot = &txn->snapshot,
                         .now_ms = txn->snapshot.now_ms, .value = &value->copy, .range = &range};
+    sdb_status loaded = SDB_OK;
 
     rotate_values(txn);
     /* until the extent has stayed in place during a read: a vacuum may move it */
@@ -406,8 +407,10 @@ sdb_status sdb__read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, u
         if (!value_is_pinned(&value->pinned) && size > r.extent.size / 2)
             value->pinned.mapped = sdb__mapped_load_extent(r.db->pager, r.extent_id, &r.extent);
         if (value_is_pinned(&value->pinned) || !size) break;
-        TRY(sdb__extent_cache_load(r.db->pager, r.extent_id, &r.extent, offset - lead, lead + size,
-                                   &value->pinned.cached));
+        if (loaded != SDB_OK && r.extent.place == place) return loaded;
+        loaded = sdb__extent_cache_load(r.db->pager, r.extent_id, &r.extent, offset - lead,
+                                        lead + size, &value->pinned.cached);
+        if (loaded != SDB_CORRUPT) TRY(loaded);
     }
     if (value->pinned.cached) offset -= value->pinned.cached->offset;
     *out_part = (sdb_slice){size ? pinned_bytes(r.db, &value->pinned).data + offset : NULL, size};

@@ -10,7 +10,7 @@
  *
  * The map alone does not tell the length of an extent, to which its checksum belongs; the leaves
  * do, and all of them pass by before the first extent. One that no leaf names is of no use, and is
- * left out.
+ * left out. A compressed one states its own length, and is copied without being decompressed.
  *
  * The copy's superblock says as of which LSN, commit and time it is, and which log it was made in:
  * a restore goes on from there with the logs that follow (restore.c).
@@ -36,7 +36,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/map.h"
 #include "engine/pager/pack.h"
-#include "engine/pager/stored.h"
+#include "engine/pager/value_codec.h"
 #include "index/btree/node_dense.h"
 #include "engine/remote/rados/rados_io.h"
 #include "index/kv/core/birth.h"
@@ -111,7 +111,7 @@ static void note_extents(struct copy *c, struct node n)
     for (unsigned i = 0; node_level(n) == 0 && i < node_count(n); i++) {
         enum node_kind kind;
         struct bytes payload = node_payload(n, i, &kind);
-        uint64_t id, size, blocks, place;
+        uint64_t id, size, place;
 
         (void)node_take_expiry(&kind, &payload);
         if (kind != NODE_EXTENT) continue;
@@ -119,9 +119,9 @@ static void note_extents(struct copy *c, struct node n)
         size = get_u64(payload.data + 8);
         if (id >= c->id_limit || size == 0 || size > SDB_VALUE_MAX) continue;
         place = entry_of(c, id)->place;
-        blocks = stored_blocks(c->db->file, size);
-        if (place && place_kind(place) == PLACE_EXTENT && place_blocks(place) == blocks)
-            c->unused[id] = (uint16_t)(1 + capacity_of(c, place) - size);
+        if (!place_fits_value(c->db->file, place, size)) continue;
+        c->unused[id] =
+            place_is_packed_extent(place) ? 1 : (uint16_t)(1 + capacity_of(c, place) - size);
     }
 }
 
@@ -210,9 +210,9 @@ static sdb_status copy_extent(struct copy *c, uint64_t id, uint64_t size)
     struct map_entry *entry = entry_of(c, id);
     struct cipher *source = sdb__io_cipher(c->db->file), *target = sdb__io_cipher(c->file);
     const struct map_entry copy = {
-        place_pack(c->next_block, stored_blocks(c->file, size), PLACE_EXTENT),
+        place_pack(c->next_block, stored_blocks(c->file, size),
+                   (enum place_kind)place_kind(entry->place)),
         target ? sdb__random_seed() : 0};
-    const struct sealed_run from = sdb__stored_run(c->in, c->db->file, *entry);
     const struct sealed_run to = sdb__stored_run(c->out, c->file, copy);
     struct digest digest;
 
@@ -222,9 +222,8 @@ static sdb_status copy_extent(struct copy *c, uint64_t id, uint64_t size)
     sdb__digest_begin(&digest);
     for (uint64_t at = 0; at < size; at += PIECE) {
         size_t piece = size - at < PIECE ? (size_t)(size - at) : PIECE;
-        sdb_status status = source ? source->read_run(source, &from, at, c->memory, piece)
-                                   : sdb__io_read(c->in, from.file, c->memory, piece,
-                                                  from.offset + at);
+        sdb_status status =
+            sdb__stored_read_range(c->in, c->db->file, *entry, at, c->memory, piece);
 
         if (source && status == SDB_CORRUPT)
             return damaged(c, "extent", id, entry->place, "checksum");
@@ -240,16 +239,42 @@ static sdb_status copy_extent(struct copy *c, uint64_t id, uint64_t size)
     return SDB_OK;
 }
 
+struct source_extent {
+    const struct copy *copy;
+    struct map_entry entry;
+};
+
+static sdb_status read_source_extent(void *context, uint64_t offset, void *to, size_t size)
+{
+    const struct source_extent *e = context;
+
+    return sdb__stored_read_range(e->copy->in, e->copy->db->file, e->entry, offset, to, size);
+}
+
+static sdb_status copy_compressed_extent(struct copy *c, uint64_t id)
+{
+    struct source_extent extent = {c, *entry_of(c, id)};
+    const struct value_source source = {read_source_extent, &extent,
+                                        capacity_of(c, extent.entry.place)};
+    uint64_t length = 0;
+    const sdb_status status = sdb__value_length(&source, &length);
+
+    if (status == SDB_CORRUPT) return damaged(c, "extent", id, extent.entry.place, "its length");
+    return status == SDB_OK ? copy_extent(c, id, length) : status;
+}
+
 static sdb_status copy_extents(struct copy *c)
 {
     for (uint64_t id = 1; id < c->id_limit; id++) {
         struct map_entry *entry = entry_of(c, id);
         uint64_t bytes = place_blocks(entry->place) * SPACE_BLOCK;
 
-        if (entry->place == 0 || place_kind(entry->place) != PLACE_EXTENT) continue;
+        if (!place_is_extent(entry->place)) continue;
         if (c->unused[id] == 0) {
             *entry = (struct map_entry){0, 0};
             TRY(advance(c, bytes));
+        } else if (place_is_packed_extent(entry->place)) {
+            TRY(copy_compressed_extent(c, id));
         } else {
             TRY(copy_extent(c, id, capacity_of(c, entry->place) - (c->unused[id] - 1u)));
         }

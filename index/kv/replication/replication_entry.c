@@ -52,7 +52,7 @@ sdb_status sdb__entry_parse(sdb_slice entry, struct entry_head *out_head, struct
             take_number(&at, end, &features)))))
         return FAIL(SDB_CORRUPT, "a replication entry has a malformed head");
     if (start[0] != ENTRY_VERSION || (head.flags & ~(unsigned)ENTRY_FLAGS) ||
-        (features & ~(uint64_t)(SUPERBLOCK_FEATURES & ~FILE_LOCAL_FEATURES)))
+        (features & ~(uint64_t)REPLICATED_FEATURES))
         return FAIL(SDB_INVALID, "a replication entry needs a newer version of sdb: upgrade this "
                                  "member");
     if ((head.flags & ENTRY_PIECE) &&

@@ -2,9 +2,14 @@
 /* replication_formats.c: the format limits of a database. See index/kv/core/format_level.h. */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
+#include "engine/pager/extent_batch.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/value_packing.h"
 #include "index/kv/replication/replication_state.h"
+#include "index/kv/txn/commit.h"
+#include "index/kv/writeset/spill.h"
 
 void sdb__db_set_format_limit(sdb_db *db, enum format_readers readers,
                               const struct format_limit *limit)
@@ -116,7 +121,7 @@ sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
     TRY(check_feature(db, r, feature, true));
     if (!r || sdb__format_level_of(feature) == FORMAT_LEVEL_0_2 || r->role == SDB_ROLE_PRIMARY)
         return sdb__db_mark_feature(db, feature);
-    feature &= FILE_LOCAL_FEATURES; /* which no entry states */
+    feature &= ~(uint32_t)REPLICATED_FEATURES; /* which no entry states */
     return feature ? sdb__db_mark_feature(db, feature) : SDB_OK;
 }
 
@@ -137,4 +142,45 @@ sdb_status sdb__db_try_feature(sdb_db *db, uint32_t feature, bool *out_is_grante
 
     *out_is_granted = status == SDB_OK;
     return status == SDB_INVALID ? SDB_OK : status; /* an older reader has just joined */
+}
+
+/* ---- compressed values -------------------------------------------------------------------- */
+
+struct compression_search {
+    sdb_db *db;
+    bool is_found;
+};
+
+static sdb_status find_compressible_value(void *context, const struct kv_op *op)
+{
+    struct compression_search *search = context;
+    struct pager *pager = search->db->pager;
+    struct packing how;
+
+    if (search->is_found || op->code != OP_PUT || op->superseded ||
+        sdb__op_is_inline(sdb__pager_page_size(pager), op) ||
+        !sdb__keyspace_value_packing(search->db, op->keyspace, &how) || !how.algorithm)
+        return SDB_OK;
+    const sdb_status status = sdb__extent_try_compression(pager, how, op->value.data,
+                                                          op->value.size);
+
+    search->is_found = status == SDB_OK;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* A maintenance step must not wait for the checkpoint that stores a feature. */
+sdb_status sdb__replication_request_compression(sdb_db *db, const struct write_set *writes)
+{
+    const struct spill *spill = writes->spill;
+    struct compression_search search = {db, false};
+    bool is_granted;
+
+    if ((atomic_load(&db->needed_features) & FEATURE_COMPRESSED_VALUES) ||
+        legacy_has(db->legacy, LEGACY_RAW_LARGE_VALUES) || maintenance_in_step(&db->maintenance) ||
+        (spill && spill->pager == db->pager && !spill->has_raw_values) ||
+        sdb__db_format_version(db).level < sdb__format_level_of(FEATURE_COMPRESSED_VALUES))
+        return SDB_OK;
+    TRY(sdb__commit_each_op(writes, find_compressible_value, &search));
+    return search.is_found ? sdb__db_try_feature(db, FEATURE_COMPRESSED_VALUES, &is_granted)
+                           : SDB_OK;
 }

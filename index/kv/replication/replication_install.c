@@ -275,7 +275,7 @@ static sdb_status install(struct install *in, struct waiter_list *finished)
     TRY(sdb__pieces_clear(in->stage));
     if (!in->follows_log) TRY(sdb__pieces_copy(in->stage, in->source));
     TRY(sdb__stage_seal(in->stage, 0));
-    TRY(sdb__replication_need_features(r, features & ~(uint32_t)FILE_LOCAL_FEATURES));
+    TRY(sdb__replication_need_features(r, features & REPLICATED_FEATURES));
     TRY(commit(in, &record, finished));
     sdb__replication_announce(
         r, record.position,

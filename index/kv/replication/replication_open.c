@@ -139,7 +139,9 @@ static sdb_status open_locked(sdb_replication *r, const sdb_replication_options 
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     r->stored_features = sdb__pager_superblock(db->pager)->features;
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
-    atomic_fetch_or(&db->needed_features, r->stored_features & ~(uint32_t)FILE_LOCAL_FEATURES);
+    atomic_fetch_or(&db->needed_features, r->stored_features & REPLICATED_FEATURES);
+    if (sdb__pager_has_feature(db->pager, FEATURE_COMPRESSED_VALUES)) /* it may not be stored yet */
+        atomic_fetch_or(&db->needed_features, FEATURE_COMPRESSED_VALUES);
     sdb__writes_init(&catalog, db->allocator, false);
     status = sdb__replicated_run(&c.replicated);
     sdb__writes_done(&catalog);

@@ -73,7 +73,7 @@ static struct entry_writer writer_after(sdb_replication *r, uint64_t sequence, u
         .encoding = ++r->encodings, .context = r,
         .head = {.flags = maintenance_in_step(&db->maintenance) ? ENTRY_STEP : 0, .term = r->term,
                  .previous = checksum, .sequence = sequence + 1, .time_ms = db->commit_ms,
-                 .features = atomic_load(&db->needed_features) & ~(uint32_t)FILE_LOCAL_FEATURES}};
+                 .features = atomic_load(&db->needed_features) & REPLICATED_FEATURES}};
 }
 
 static void trim_buffer(sdb_replication *r)
@@ -446,6 +446,7 @@ sdb_status sdb__replication_commit(sdb_db *db, struct commit_options *options)
     p.may_send_appends = p.writes->merges && (db->options.flags & SDB_OPEN_REPLICATE_APPENDS);
     if (p.may_send_appends && !(atomic_load(&db->needed_features) & FEATURE_REPLICATED_APPENDS))
         TRY(sdb__db_try_feature(db, FEATURE_REPLICATED_APPENDS, &p.may_send_appends));
+    if (p.writes->large) TRY(sdb__replication_request_compression(db, p.writes));
     sdb__writes_init(&p.merged, db->allocator, false);
     status = role == SDB_ROLE_LEADER ? commit_as_leader(&p) : commit_as_primary(&p);
     sdb__writes_done(&p.merged);

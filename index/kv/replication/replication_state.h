@@ -140,6 +140,9 @@ void sdb__replication_announce(sdb_replication *r, sdb_position position,
                                const struct entry_head *head, sdb_slice entry);
 /* Stores the features in the superblock, unless it has them. Under apply_lock. */
 SDB_MUST_USE sdb_status sdb__replication_need_features(sdb_replication *r, uint32_t features);
+/* Requests FEATURE_COMPRESSED_VALUES if a value would shrink, and all readers have that format. */
+SDB_MUST_USE sdb_status sdb__replication_request_compression(sdb_db *db,
+                                                             const struct write_set *writes);
 
 /* ---- replication_commit.c ---- */
 /* A commit that also stores the record. Its kind validates and publishes under apply_lock. */

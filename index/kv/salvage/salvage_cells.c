@@ -8,7 +8,7 @@
  * Only a slot shows that a cell has not been deleted or replaced, so each cell gets a trust.
  */
 #include "engine/base/status.h"
-#include "engine/pager/stored.h"
+#include "engine/pager/value_codec.h"
 #include "engine/text/utf8.h"
 #include "engine/value/record.h"
 #include "index/kv/core/database.h"
@@ -50,9 +50,9 @@ static bool is_extent_cell(const struct salvage *s, const struct found_cell *cel
         return false;
     extent = &s->ids[get_u64(cell->payload.data)];
     size = get_u64(cell->payload.data + 8);
-    return place_kind(extent->entry.place) == PLACE_EXTENT && !extent->is_referenced &&
-           size <= s->file_bytes &&
-           place_blocks(extent->entry.place) == stored_blocks(s->file, size);
+    return !extent->is_referenced &&
+           (size <= s->file_bytes || place_is_packed_extent(extent->entry.place)) &&
+           place_fits_value(s->file, extent->entry.place, size);
 }
 
 /* The root of an outdated cell may have become a child. One that needs a dictionary is unread. */

@@ -4,14 +4,16 @@
  *
  * The candidates for a page are the images that carry its id. An extent carries nothing, and only
  * its size is known, from the cell that references it. Its candidates are the address in an older
- * version of the chunk, and the unused blocks after the extent with the previous id.
+ * version of the chunk, and the unused blocks after the extent with the previous id. A compressed
+ * one is recognized there by its table of pieces, unless the file is encrypted.
  */
 #include <assert.h>
 
 #include "engine/base/status.h"
-#include "engine/pager/stored.h"
+#include "engine/pager/value_codec.h"
 #include "index/kv/core/database.h"
 #include "index/kv/salvage/salvage_rebuild.h"
+#include "index/kv/salvage/salvage_value.h"
 
 enum { PAGE_CANDIDATES_MAX = 16, EXTENT_CANDIDATES_MAX = 16 };
 enum { READ_COST_FACTOR = 8, BLOCK_COST_BYTES = 16 }; /* in bytes hashed, for the budget */
@@ -122,7 +124,16 @@ static sdb_status list_images(const struct chunk_search *c, struct lost_entry *l
 
 static sdb_status read_candidate(struct chunk_search *c, uint64_t id, struct map_entry *entry)
 {
-    const size_t size = c->s->ids[id].extent_size;
+    uint64_t length = c->s->ids[id].extent_size;
+
+    if (place_is_packed_extent(entry->place)) {
+        const sdb_status status =
+            sdb__salvage_value_length(c->s, place_first(entry->place), length, &length);
+
+        entry->checksum = 0;
+        if (status != SDB_OK) return status == SDB_CORRUPT ? SDB_OK : status;
+    }
+    const size_t size = (size_t)length;
 
     TRY(sdb__buffer_reserve(c->s->options.allocator, &c->extent, size));
     TRY(sdb__salvage_read_raw(c->s, place_offset(entry->place), c->extent.data, size));
@@ -133,13 +144,11 @@ static sdb_status read_candidate(struct chunk_search *c, uint64_t id, struct map
 
 static sdb_status list_old_extents(struct chunk_search *c, struct lost_entry *lost)
 {
-    const uint64_t blocks = stored_blocks(c->s->file, c->s->ids[lost->id].extent_size);
-
     for (size_t version = 0; version < c->old.count; version++) {
         const struct map_entry old = old_entry(c, version, lost->id);
         struct map_entry found = old;
 
-        if (place_kind(old.place) != PLACE_EXTENT || place_blocks(old.place) != blocks ||
+        if (!place_fits_value(c->s->file, old.place, c->s->ids[lost->id].extent_size) ||
             !sdb__salvage_is_unused(c->s, old.place) ||
             (lost->count && lost->known[lost->count - 1].place == old.place))
             continue;
@@ -166,9 +175,32 @@ static uint64_t end_of_previous_extent(const struct salvage *s, uint64_t id)
     for (uint64_t back = 1; back < id && back <= s->map->per_chunk; back++) {
         const uint64_t place = s->ids[id - back].entry.place;
 
-        if (place_kind(place) == PLACE_EXTENT) return place_first(place) + place_blocks(place);
+        if (place_is_extent(place)) return place_first(place) + place_blocks(place);
     }
     return 0;
+}
+
+static bool may_have_compressed_values(const struct salvage *s)
+{
+    return s->superblock.features & FEATURE_COMPRESSED_VALUES;
+}
+
+/* The address that the extent would have if it began at `block`. */
+static sdb_status guess_address(struct salvage *s, uint64_t id, uint64_t block, uint64_t *out_place)
+{
+    const uint64_t length = s->ids[id].extent_size;
+    uint64_t stored = 0;
+    sdb_status status = SDB_CORRUPT;
+
+    if (may_have_compressed_values(s) && !s->seals &&
+        sdb__salvage_is_unused(s, place_pack(block, 1, PLACE_EXTENT))) {
+        s->trial_bytes += (uint64_t)READ_COST_FACTOR * SPACE_BLOCK;
+        status = sdb__salvage_value_length(s, block, length, &stored);
+    }
+    if (status != SDB_CORRUPT) TRY(status);
+    *out_place = place_pack(block, stored_blocks(s->file, status == SDB_OK ? stored : length),
+                            status == SDB_OK ? PLACE_PACKED_EXTENT : PLACE_EXTENT);
+    return SDB_OK;
 }
 
 /* Finds what the allocator would choose after passing over `skipped` fits. SDB_END: nothing. */
@@ -176,7 +208,6 @@ static sdb_status find_fit(const struct chunk_search *c, uint64_t id, unsigned s
                            uint64_t *out_place)
 {
     struct salvage *s = c->s;
-    const uint64_t blocks = stored_blocks(s->file, s->ids[id].extent_size);
     const uint64_t start = end_of_previous_extent(s, id), file_blocks = s->map->file_blocks;
 
     for (uint64_t step = 0; step < file_blocks && s->trial_bytes < TRIAL_BYTES_MAX; step++) {
@@ -184,13 +215,13 @@ static sdb_status find_fit(const struct chunk_search *c, uint64_t id, unsigned s
         sdb_status status;
 
         s->trial_bytes += BLOCK_COST_BYTES;
-        *out_place = place_pack(block, blocks, PLACE_EXTENT);
+        TRY(guess_address(s, id, block, out_place));
         if (!is_aligned(*out_place) && c->order != GUESS_UNCHANGED) continue;
         if (!sdb__salvage_is_unused(s, *out_place)) continue;
         status = check_mark(s, id, *out_place);
         if (status == SDB_CORRUPT) continue;
         if (status != SDB_OK || !skipped--) return status;
-        step += blocks - 1;
+        step += place_blocks(*out_place) - 1;
     }
     return SDB_END;
 }
@@ -274,7 +305,9 @@ static sdb_status list_lost_entries(struct chunk_search *c)
         const struct salvage_id *known = &s->ids[id];
         struct lost_entry *lost = &c->lost[c->count];
 
-        if (!known->is_referenced || known->extent_size > s->file_bytes) continue;
+        if (!known->is_referenced || known->extent_size > SDB_VALUE_MAX ||
+            (known->extent_size > s->file_bytes && !may_have_compressed_values(s)))
+            continue;
         if (s->seals && !known->extent_size) {
             TRY(sdb__salvage_rebuild_sealed(s, id, &c->old));
         } else if (known->is_lost) {

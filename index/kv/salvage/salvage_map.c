@@ -114,7 +114,7 @@ sdb_status sdb__salvage_read(struct salvage *s, struct salvage_id *id, uint8_t *
         if (id->has_no_tag) return sdb__salvage_decrypt(s, to, size, &s->seals[id - s->ids]);
         return sdb__stored_open_page(s->file, 0, &s->seals[id - s->ids], to, size);
     }
-    status = place_kind(id->entry.place) == PLACE_EXTENT
+    status = place_is_extent(id->entry.place)
                  ? sdb__stored_read(s->queue, s->file, id->entry, to, size) : SDB_CORRUPT;
     if (status != SDB_OK) memset(to, 0, size);
     return status == SDB_IO ? SDB_CORRUPT : status;

@@ -12,6 +12,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/salvage/salvage_rebuild.h"
+#include "index/kv/salvage/salvage_value.h"
 #include "index/lsm/node_filter.h"
 
 enum { LARGE_SECTOR_BYTES = 4096, SPLICED_IMAGES_MAX = 16 };
@@ -135,6 +136,10 @@ sdb_status sdb__salvage_extent(struct salvage *s, uint64_t id, uint64_t size, st
     const uint64_t place = id < s->superblock.page_limit ? s->ids[id].entry.place : 0;
 
     to->size = 0;
+    if (place_is_packed_extent(place) && !s->ids[id].is_visited) {
+        s->ids[id].is_visited = true;
+        return sdb__salvage_value(s, &s->ids[id], size, to);
+    }
     if (place_kind(place) != PLACE_EXTENT || !size || size > place_bytes(place) ||
         size > s->file_bytes || s->ids[id].is_visited)
         return SDB_CORRUPT;

@@ -30,8 +30,8 @@ bool sdb__salvage_is_address(const struct salvage *s, uint64_t place)
 
     if (place_first(place) < FIRST_DATA_BLOCK || place_first(place) + blocks > end) return false;
     if (place_kind(place) == PLACE_PAGE) return blocks == page;
-    return place_kind(place) == PLACE_EXTENT ||
-           (place_kind(place) == PLACE_PACKED && blocks < page);
+    if (place_is_packed_extent(place)) return s->superblock.features & FEATURE_COMPRESSED_VALUES;
+    return place_kind(place) == PLACE_EXTENT || blocks < page;
 }
 
 bool sdb__salvage_is_unused(const struct salvage *s, uint64_t place)

@@ -15,6 +15,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/dirty_extents.h"
+#include "engine/pager/extent_batch.h"
 #include "index/btree/btree_append.h"
 #include "index/btree/btree_buffered.h"
 #include "index/btree/btree_edit.h"
@@ -23,6 +24,7 @@
 #include "index/kv/core/merge.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/core/replicating.h"
+#include "index/kv/core/value_packing.h"
 #include "index/kv/read/read.h"
 #include "index/kv/txn/txn.h"
 
@@ -135,9 +137,23 @@ static sdb_status apply_reap(sdb_keyspace *keyspace, struct change *change)
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
+/* These two write a large value that no commit has prepared, as in a replay. */
+typedef sdb_status (*value_write_fn)(sdb_db *db, const struct kv_op *put, struct extent *out);
+
+static sdb_status write_put_value(sdb_db *db, const struct kv_op *put, struct extent *out)
+{
+    return sdb__extent_write_value(db->pager, sdb__value_packing(db, put->keyspace, false),
+                                   put->value.data, put->value.size, out);
+}
+
+static sdb_status write_merged_value(sdb_db *db, const struct kv_op *put, struct extent *out)
+{
+    return sdb__pager_extent_write_back(db->pager, put->value.data, put->value.size, out);
+}
+
 /* The form of a value in the tree: inline, or an extent, prepared or written now. */
 static sdb_status place_value(sdb_db *db, const struct kv_op *op, struct prepared *prepared,
-                              extent_write_fn write_value, struct btree_value *out)
+                              value_write_fn write_value, struct btree_value *out)
 {
     struct extent extent;
 
@@ -148,7 +164,7 @@ static sdb_status place_value(sdb_db *db, const struct kv_op *op, struct prepare
     if (prepared)
         extent = prepared->extents[prepared->next++];
     else
-        TRY(write_value(db->pager, op->value.data, op->value.size, &extent));
+        TRY(write_value(db, op, &extent));
     *out = (struct btree_value){.is_extent = true, .size = op->value.size, .expiry = op->time};
     return sdb__pager_extent_adopt(db->pager, &extent, &out->extent);
 }
@@ -203,8 +219,7 @@ static sdb_status evaluate_merge(sdb_keyspace *keyspace, const struct kv_op *op,
     put.code = OP_PUT;
     put.value = (struct bytes){merged.data, merged.size};
     if (status == SDB_OK && put.time) status = sdb__apply_cell(db, &put, &cell);
-    if (status == SDB_OK)
-        status = place_value(db, &put, NULL, sdb__pager_extent_write_back, &value);
+    if (status == SDB_OK) status = place_value(db, &put, NULL, write_merged_value, &value);
     if (status == SDB_OK) status = put_merged(keyspace, &value, change);
     sdb__buffer_done(db->allocator, &old);
     sdb__buffer_done(db->allocator, &merged);
@@ -288,7 +303,7 @@ apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit, bool keep, struct
         note_replaced(db, op->keyspace); /* perhaps: the leaf was not read */
         return SDB_OK;
     }
-    TRY(place_value(db, op, prepared, sdb__pager_extent_write, &value));
+    TRY(place_value(db, op, prepared, write_put_value, &value));
     if (keyspace->lsm) return put_lsm(keyspace, &value, &change, run);
     return sdb__btree_put_run(&keyspace->tree, op->key, &value, leave_old, &change, run);
 }

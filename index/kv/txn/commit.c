@@ -122,6 +122,7 @@
 #include "index/kv/core/no_log.h"
 #include "index/kv/core/optional_log.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/value_packing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/txn/write_probe.h"
 #include "index/kv/writeset/spill_values.h"
@@ -169,7 +170,40 @@ struct extent_writer {
     struct prepared *extents;
     bool are_results; /* of merges, which the next merge is likely to replace */
     struct extent_batch batch;
+    const struct write_set *catalog; /* of the same commit; may be NULL */
+    uint32_t keyspace;               /* that `how` is for; at first none */
+    struct packing how;
 };
+
+/* Finds a compressed keyspace that a commit creates: writer->keyspace, or any if that is none. */
+static sdb_status find_created_packing(void *context, const struct kv_op *op)
+{
+    struct extent_writer *writer = context;
+
+    if (op->code == OP_MAKE && op->value.size == PACKING_SIZE && !writer->how.algorithm &&
+        (writer->keyspace == CATALOG_TREE || writer->keyspace == op->keyspace))
+        writer->how = packing_of_settings(get_u32(op->value.data));
+    return SDB_OK;
+}
+
+static sdb_status choose_packing(struct extent_writer *writer, uint32_t keyspace)
+{
+    if (keyspace == writer->keyspace) return SDB_OK;
+    writer->keyspace = keyspace;
+    if (!sdb__keyspace_value_packing(writer->db, keyspace, &writer->how) && writer->catalog)
+        TRY(sdb__commit_each_op(writer->catalog, find_created_packing, writer));
+    if (writer->how.algorithm && !sdb__values_may_be_packed(writer->db, true))
+        writer->how = packing_of_settings(0);
+    return SDB_OK;
+}
+
+static sdb_status write_put_extent(struct extent_writer *writer, const struct kv_op *put,
+                                   struct extent *out_extent)
+{
+    TRY(choose_packing(writer, put->keyspace & ~(uint32_t)LSM_LARGE));
+    return sdb__extent_batch_add(&writer->batch, writer->how, put->value.data, put->value.size,
+                                 out_extent);
+}
 
 static sdb_status write_extent(void *context, const struct kv_op *op)
 {
@@ -185,23 +219,37 @@ static sdb_status write_extent(void *context, const struct kv_op *op)
     else if (writer->are_results)
         TRY(sdb__pager_extent_write_back(pager, op->value.data, op->value.size, extent));
     else
-        TRY(sdb__extent_batch_add(&writer->batch, op->value.data, op->value.size, extent));
+        TRY(write_put_extent(writer, op, extent));
     writer->extents->count++;
     return SDB_OK;
 }
 
-static sdb_status write_extents(sdb_db *db, const struct write_set *w, bool are_results,
+static sdb_status write_extents(const struct commit *c, const struct write_set *w, bool are_results,
                                 struct prepared *extents)
 {
+    sdb_db *db = c->db;
     const size_t max_count = w->large + (are_results ? w->merges : 0);
 
     if (!max_count) return SDB_OK;
     TRY(sdb__db_alive(db));
     TRY(sdb__mem_reserve(db->allocator, &extents->extents, &extents->capacity, max_count,
                          sizeof *extents->extents));
-    struct extent_writer writer = {db, extents, are_results, {.pager = db->pager}};
+    struct extent_writer writer = {db, extents, are_results, {.pager = db->pager},
+                                   .catalog = c->catalog};
 
     return sdb__extent_batch_end(&writer.batch, sdb__commit_each_op(w, write_extent, &writer));
+}
+
+/* A spill does not compress the values of a replicated file, or of a keyspace that is new. */
+static sdb_status spill_lacks_compression(const struct commit *c, const struct spill *spill,
+                                          bool *out_lacks)
+{
+    struct extent_writer search = {0};
+
+    if (c->catalog) TRY(sdb__commit_each_op(c->catalog, find_created_packing, &search));
+    *out_lacks = (spill->has_raw_values || search.how.algorithm) &&
+                 sdb__values_may_be_packed(c->db, true) && !MUTANT(spilled_values_stay_raw);
+    return SDB_OK;
 }
 
 /* A spill in the database's own file has already written the extents. */
@@ -209,10 +257,11 @@ static sdb_status prepare_extents(struct pipeline *p, const struct write_set *w)
 {
     sdb_db *db = p->commit->db;
     struct spill *spill = w->spill;
+    bool writes_again = !spill || !w->large || spill->pager != db->pager ||
+                        spill->runs->value_count != w->large || p->commit->kind->rereads_writes;
 
-    if (!spill || !w->large || spill->pager != db->pager || spill->runs->value_count != w->large ||
-        p->commit->kind->rereads_writes)
-        return write_extents(db, w, false, &p->extents);
+    if (!writes_again) TRY(spill_lacks_compression(p->commit, spill, &writes_again));
+    if (writes_again) return write_extents(p->commit, w, false, &p->extents);
     TRY(sdb__mem_reserve(db->allocator, &p->extents.extents, &p->extents.capacity, w->large,
                          sizeof *p->extents.extents));
     sdb__spill_list_values(spill, p->extents.extents);
@@ -289,7 +338,7 @@ static sdb_status validate(struct pipeline *p)
     if (writes && !MUTANT(damaged_page_applied)) TRY(sdb__writes_probe(db, writes));
     if (c->merged && c->merged->count) {
         TRY(sdb__writes_probe(db, c->merged));
-        TRY(write_extents(db, c->merged, true, &p->merged_extents));
+        TRY(write_extents(c, c->merged, true, &p->merged_extents));
     }
     if (db->log_is_optional && !c->is_step) TRY(db_set_log_optional(db, false));
     return sdb__pager_reserve(db->pager, RESERVE_PAGES * (body->op_count + 2) +

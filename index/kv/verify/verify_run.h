@@ -34,10 +34,10 @@ struct verify_run {
      */
     const struct verify_run *known;
     /*
-     * For each id of an extent that was read and is sound: 1 + unused bytes of its last block; else
-     * 0. NULL: there are no snapshots that would ask.
+     * For each id of an extent that was read and is sound: the size of its value; else 0. NULL:
+     * there are no snapshots that would ask.
      */
-    uint16_t *extents;
+    uint32_t *extents;
     /* some of a tree could not be walked, so not all that is unreached is lost */
     bool incomplete;
     const uint64_t *skipped_roots; /* dropped trees that are not walked */
@@ -126,6 +126,12 @@ SDB_MUST_USE sdb_status sdb__verify_filter_page(const sdb_allocator *allocator,
 /* NULL, or what is wrong with a key of the table. */
 const char *sdb__verify_table_key(const struct verify_table *table, uint32_t page_size,
                                   struct bytes key);
+
+/* ---- verify_value.c ---- */
+/* Reads a compressed extent with a value of `size` bytes. The rest is as for sdb__verify_page. */
+SDB_MUST_USE sdb_status sdb__verify_compressed_value(struct verify_run *run, struct map_entry at,
+                                                     uint64_t size, char room[VERIFY_WRONG_ROOM],
+                                                     const char **out_wrong);
 
 /* ---- verify_log.c ---- */
 /* Reads the log that the superblock names. */

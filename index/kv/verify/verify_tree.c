@@ -28,7 +28,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/pager/stored.h"
+#include "engine/pager/value_codec.h"
 #include "index/btree/btree.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/dict.h"
@@ -293,6 +293,8 @@ static sdb_status read_extent(struct walk *w, struct map_entry at, uint64_t size
     struct digest digest;
 
     *out_wrong = NULL;
+    if (place_is_packed_extent(at.place))
+        return sdb__verify_compressed_value(run, at, size, room, out_wrong);
     if (sdb__io_cipher(run->what->file)) {
         const sdb_status status =
             sdb__stored_read(run->queue, run->what->file, at, NULL, (size_t)size);
@@ -332,12 +334,11 @@ static sdb_status judge_extent(struct walk *w, uint64_t id, uint64_t size,
     struct verify_run *run = w->run;
     struct map_entry at = sdb__map_get(&run->map, id);
     const struct verify_run *known = verify_known(run, id);
-    uint16_t mark = (uint16_t)(1 + (place_bytes(at.place) - size) % SPACE_BLOCK);
 
     *out_wrong = NULL;
-    if (!known || (known->extents[id] != mark && !MUTANT(extent_known_by_its_place)))
+    if (!known || (known->extents[id] != size && !MUTANT(extent_known_by_its_place)))
         TRY(read_extent(w, at, size, room, out_wrong));
-    if (!*out_wrong && run->extents) run->extents[id] = mark;
+    if (!*out_wrong && run->extents) run->extents[id] = (uint32_t)size;
     return SDB_OK;
 }
 
@@ -353,8 +354,7 @@ static sdb_status check_extent(struct walk *w, const struct step *leaf, struct b
 
     if (!reach(w, &e, PLACE_EXTENT, "extent")) return SDB_OK;
     at = sdb__map_get(&run->map, id);
-    if (size == 0 || size > SDB_VALUE_MAX ||
-        place_blocks(at.place) != stored_blocks(run->what->file, size))
+    if (size == 0 || size > SDB_VALUE_MAX || !place_fits_value(run->what->file, at.place, size))
         wrong = "does not have the size recorded with its key";
     else
         TRY(judge_extent(w, id, size, room, &wrong));

@@ -166,9 +166,10 @@ static bool needs_extent(uint32_t page_size, const struct kv_op *op)
     return op->code == OP_PUT && !sdb__op_is_inline(page_size, op);
 }
 
-static sdb_status add_spill_value(struct spill *s, struct extent_batch *batch, struct bytes bytes,
-                                  struct spill_run *owner)
+static sdb_status add_spill_value(struct spill *s, struct extent_batch *batch,
+                                  const struct kv_op *put, struct spill_run *owner)
 {
+    const struct bytes bytes = put->value;
     const size_t number = s->free_value ? s->free_value - 1 : s->value_count;
     struct extent extent;
 
@@ -177,7 +178,8 @@ static sdb_status add_spill_value(struct spill *s, struct extent_batch *batch, s
     TRY(sdb__mem_reserve(s->allocator, &s->values, &s->value_capacity, number + 1,
                          sizeof *s->values));
     TRY(reserve_value(s, owner));
-    TRY(sdb__extent_batch_add(batch, bytes.data, bytes.size, &extent));
+    TRY(sdb__extent_batch_add(batch, sdb__spill_value_packing(s, put->keyspace), bytes.data,
+                              bytes.size, &extent));
     if (s->free_value) s->free_value = s->values[number].next_free;
     else s->value_count++;
     s->values[number] = (struct spill_value){.extent = extent, .references = 1};
@@ -197,7 +199,7 @@ static sdb_status store_values(struct spill *s, const struct placed *placed, siz
     for (size_t i = 0; i < count && status == SDB_OK; i++) {
         const struct kv_op op = placed_entry(&placed[i], 0).op;
 
-        if (needs_extent(page_size, &op)) status = add_spill_value(s, &batch, op.value, owner);
+        if (needs_extent(page_size, &op)) status = add_spill_value(s, &batch, &op, owner);
     }
     status = sdb__extent_batch_end(&batch, status);
     if (status != SDB_OK) sdb__spill_release_values(s, owner);

@@ -56,4 +56,7 @@ void sdb__spill_list_values(const struct spill *s, struct extent *out_extents);
 /* Gives up the first `count` of those, which trees have taken. */
 void sdb__spill_disown_values(struct spill *s, size_t count);
 
+/* How to compress a keyspace's large value. It may set has_raw_values (core/value_packing.c). */
+struct packing sdb__spill_value_packing(struct spill *s, uint32_t keyspace);
+
 #endif

@@ -2,8 +2,10 @@
 /* replication_format_cases.c: a database uses only the formats that its readers have confirmed. */
 #include <stdio.h>
 
+#include "engine/pager/map.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/format_level.h"
+#include "index/kv/read/read.h"
 #include "index/kv/replication/replication_entry.h"
 #include "index/kv/replication/replication_probe.h"
 #include "index/kv/replication/replication_state.h"
@@ -268,6 +270,43 @@ START_TEST(a_format_is_in_use_only_from_its_commit)
 }
 END_TEST
 
+static bool is_value_compressed(const struct member *m, const char *key)
+{
+    struct stored_value stored;
+    struct extent extent;
+
+    OK(sdb__read_unless_large(kv_keyspace(m->db, "z"), bytes_of(kv_slice(key)), 0, NULL, &stored));
+    OK(sdb__pager_extent_find(m->db->pager, stored.extent_id, stored.size, &extent));
+    return place_is_packed_extent(extent.place);
+}
+
+START_TEST(large_values_stay_uncompressed_until_all_members_are_new)
+{
+    const sdb_keyspace_options how = {.size = sizeof how, .compression = SDB_COMPRESSION_LZ4};
+    static uint8_t zeros[20000], random[20000];
+    sdb_keyspace *keyspace;
+
+    limit_to(_i ? READERS_REPLICAS : READERS_MEMBERS, FORMAT_LEVEL_0_5);
+    if (_i) limit_to(READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
+    OK(sdb_keyspace_make(g.leader->db, "z", &how, &keyspace));
+    OK(sdb_put(NULL, keyspace, TEXT("early"), (sdb_slice){zeros, sizeof zeros}));
+    member_apply(g.follower);
+    ck_assert(!is_value_compressed(g.leader, "early") && !is_value_compressed(g.follower, "early"));
+    limit_to(_i ? READERS_REPLICAS : READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
+    kv_fill(random, sizeof random, 0);
+    OK(sdb_put(NULL, keyspace, TEXT("random"), (sdb_slice){random, sizeof random}));
+    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_6);
+    OK(sdb_put(NULL, keyspace, TEXT("late"), (sdb_slice){zeros, sizeof zeros}));
+    member_apply(g.follower);
+    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_6);
+    ck_assert(is_value_compressed(g.leader, "late") && is_value_compressed(g.follower, "late"));
+    member_close(g.follower);
+    member_open(g.follower);
+    group_switch(&g);
+    ck_assert_uint_eq(sdb__db_format_level_in_use(g.leader->db), FORMAT_LEVEL_0_6);
+}
+END_TEST
+
 START_TEST(a_refused_write_does_not_mark_a_follower)
 {
     sdb_sql *sql = g.follower->sql;
@@ -464,6 +503,7 @@ TCase *format_cases(void)
     tcase_add_test(cases, reindex_names_the_old_member_or_waits_for_it);
     tcase_add_test(cases, a_level_in_use_stays_usable_and_is_stated_after_a_restart);
     tcase_add_test(cases, a_format_is_in_use_only_from_its_commit);
+    tcase_add_loop_test(cases, large_values_stay_uncompressed_until_all_members_are_new, 0, 2);
     tcase_add_test(cases, a_refused_write_does_not_mark_a_follower);
     tcase_add_test(cases, a_format_that_was_not_committed_ends_with_the_term);
     tcase_add_loop_test(cases, a_format_that_a_guest_was_granted_outlasts_the_term, 0, 2);

@@ -15,6 +15,7 @@ extern const struct activity slow_committers, long_retriers, lease_holders, name
 extern const struct activity wait_cancellers, queue_watchers, value_borrowers;
 extern const struct activity memory_rivals;
 extern const struct activity filter_users;
+extern const struct activity value_compressors;
 
 /* Whether the seed turns secure delete on, which rules out compression dictionaries. */
 bool erases_secrets(void);

@@ -24,6 +24,7 @@ const struct activity *const activities[] = {
     &attached_writers, &sql_view_writers, &secret_erasers, &blob_users,
     &slow_committers, &long_retriers, &lease_holders, &name_racers,
     &wait_cancellers, &queue_watchers, &blind_overwriters, &value_borrowers,
+    &value_compressors,
     NULL};
 
 _Static_assert(sizeof activities / sizeof(const struct activity *) <= ACTIVITIES_MAX,

@@ -22,7 +22,7 @@
 /* So long after the faults have ended, their effects must have ended too. */
 #define RECOVERY_NS (60 * SIM_SECOND)
 
-enum { DATABASE_MACHINE = 1, CLIENTS_MAX = 5, ACTIVITIES_MAX = 32, CLOCK_STEPS_PERCENT = 10 };
+enum { DATABASE_MACHINE = 1, CLIENTS_MAX = 5, ACTIVITIES_MAX = 40, CLOCK_STEPS_PERCENT = 10 };
 
 /* Faults that have been injected so far. They decide which errors are plausible. */
 enum {
