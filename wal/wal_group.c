@@ -421,6 +421,27 @@ static struct wal_segment *detach_locked(struct wal *wal, uint64_t lsn)
     return gone;
 }
 
+sdb_status sdb__wal_remove_trimmed(struct wal *wal)
+{
+    sdb_status status = SDB_OK;
+
+    for (struct wal_segment **link = &wal->trimmed, *segment; (segment = *link) != NULL;) {
+        char path[WAL_PATH_MAX];
+        sdb_status removed = sdb__wal_segment_path(wal->folder, segment->number, path);
+
+        if (removed == SDB_OK) removed = sdb__io_remove(wal->io, path);
+        if (removed == SDB_NOTFOUND) removed = SDB_OK;
+        if (status == SDB_OK) status = removed;
+        if (removed != SDB_OK && !MUTANT(unremoved_segment_forgotten)) {
+            link = &segment->next;
+            continue;
+        }
+        *link = segment->next;
+        sdb__wal_segment_free(wal, segment);
+    }
+    return status;
+}
+
 sdb_status sdb__wal_trim(struct wal *wal, uint64_t lsn)
 {
     struct wal_segment *gone = NULL;
@@ -433,18 +454,17 @@ sdb_status sdb__wal_trim(struct wal *wal, uint64_t lsn)
     pthread_mutex_lock(&wal->mutex);
     if (status == SDB_OK) gone = detach_locked(wal, lsn);
     pthread_mutex_unlock(&wal->mutex);
-    if (status == SDB_OK) status = archived;
+    TRY(status);
     while (gone) {
         struct wal_segment *next = gone->next;
-        char path[WAL_PATH_MAX];
-        sdb_status removed = sdb__wal_segment_path(wal->folder, gone->number, path);
 
-        if (removed == SDB_OK) removed = sdb__io_remove(wal->io, path);
-        if (status == SDB_OK) status = removed;
-        sdb__wal_segment_free(wal, gone);
+        gone->next = wal->trimmed;
+        wal->trimmed = gone;
         gone = next;
     }
-    return status;
+    if (archived == SDB_OK) return sdb__wal_remove_trimmed(wal);
+    ASIDE(sdb__wal_remove_trimmed(wal));
+    return archived;
 }
 
 bool sdb__wal_group_check_locked(const struct wal *wal)

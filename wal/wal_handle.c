@@ -104,6 +104,16 @@ sdb_status sdb__wal_begin(const struct wal_options *options, struct wal **out_wa
     return SDB_OK;
 }
 
+static void free_segments(struct wal *wal, struct wal_segment *first)
+{
+    while (first) {
+        struct wal_segment *next = first->next;
+
+        sdb__wal_segment_free(wal, first);
+        first = next;
+    }
+}
+
 void sdb__wal_close(struct wal *wal)
 {
     const sdb_allocator *allocator;
@@ -111,12 +121,8 @@ void sdb__wal_close(struct wal *wal)
     if (!wal) return;
     allocator = wal->allocator;
     sdb__wal_map_done(wal);
-    while (wal->head) {
-        struct wal_segment *next = wal->head->next;
-
-        sdb__wal_segment_free(wal, wal->head);
-        wal->head = next;
-    }
+    free_segments(wal, wal->head);
+    free_segments(wal, wal->trimmed);
     for (unsigned i = 0; i < WAL_SPARES; i++) sdb__wal_segment_free(wal, wal->spares[i]);
     sdb__io_queue_free(wal->make_queue);
     sdb__io_queue_free(wal->sync_queue);

@@ -137,6 +137,7 @@ struct wal {
     struct wal_segment *preparing; /* whose file is being mapped */
     struct wal_segment *head, *settled, *current, *tail;
     struct wal_segment *spares[WAL_SPARES]; /* closed */
+    struct wal_segment *trimmed; /* their files are still to be removed; the trimming thread's */
     bool avoids_reuse;   /* wal_erase.h: there are no spares */
     uint64_t erased_lsn; /* the records before it are gone, or going */
     uint64_t zeroed_lsn; /* those before it are gone; belongs to the thread that trims */
@@ -232,6 +233,8 @@ void sdb__wal_group_lead_locked(struct wal *wal, bool sync);
 void sdb__wal_group_reason(char out_reason[512]);
 /* Ends the log's life for the failure just recorded; the first one wins. */
 void sdb__wal_group_die_locked(struct wal *wal);
+/* Removes the files of wal->trimmed. One that cannot be removed stays on that list. */
+SDB_MUST_USE sdb_status sdb__wal_remove_trimmed(struct wal *wal);
 /* SDB_OK, or SDB_IO with the reason of its death. */
 SDB_MUST_USE sdb_status sdb__wal_group_alive_locked(struct wal *wal);
 

@@ -267,6 +267,38 @@ START_TEST(recycled_segments_are_erased)
 }
 END_TEST
 
+/* One operation of a checkpoint fails, each in turn. */
+START_TEST(a_segment_whose_removal_failed_is_removed_later)
+{
+    static const char first_segment[] = KV_PATH "-wal/0000000000000001.log";
+    static const uint8_t value[1000];
+    const sdb_options simulated = kv_options(4096);
+    unsigned left_behind = 0;
+
+    for (uint64_t step = 1; step <= 12; step++) {
+        struct io *io = kv_disk(1);
+        sdb_db *db = kv_open(io, &simulated);
+        sdb_keyspace *keyspace = kv_keyspace(db, "k");
+        struct io_file *file = NULL;
+
+        for (unsigned i = 0; i < 400; i++)
+            MUST(sdb_put(NULL, keyspace, TEXT("key"), (sdb_slice){value, sizeof value}));
+        sdb__sim_set_faults(io, &(struct sim_faults){.fail_at = step});
+        const bool has_failed = sdb_checkpoint(db) != SDB_OK;
+
+        sdb__sim_set_faults(io, &(struct sim_faults){0});
+        left_behind += has_failed && strstr(sdb_errmsg(), first_segment) != NULL;
+        if (sdb_put(NULL, keyspace, TEXT("key"), TEXT("v")) == SDB_OK) {
+            OK(sdb_checkpoint(db));
+            IS(sdb__io_open(io, first_segment, 0, &file), SDB_NOTFOUND);
+        }
+        (void)sdb_close(db);
+        sdb__io_free(io);
+    }
+    ck_assert_uint_gt(left_behind, 0);
+}
+END_TEST
+
 /* In runs 2 and 3, a concurrent commit stops the checkpoint from writing the second superblock. */
 START_TEST(either_superblock_opens_the_erased_file)
 {
@@ -482,6 +514,7 @@ int main(void)
     tcase_add_test(cases, a_deleted_value_that_is_spilled_with_newer_ones_is_reported);
     tcase_add_test(cases, a_named_snapshot_keeps_its_data_across_opens);
     tcase_add_test(cases, a_change_stream_keeps_what_it_has_not_read);
+    tcase_add_test(cases, a_segment_whose_removal_failed_is_removed_later);
     tcase_add_loop_test(cases, recycled_segments_are_erased, 0, 2);
     tcase_add_loop_test(cases, either_superblock_opens_the_erased_file, 0, 4);
     tcase_add_test(cases, a_guest_has_every_owner_erase);
