@@ -55,7 +55,10 @@ static void compete(struct worker *worker)
     struct client *client = worker->client;
 
     if (!worker->state) worker->state = open_rival();
-    if (!worker->state) return;
+    if (!worker->state) {
+        client_sleep(client, SIM_SECOND);
+        return;
+    }
     (void)CALL(client, sdb_listener_add(client->db, hear, &hearing));
     for (uint64_t left = sim_scale(1, 80); left; left--)
         sdb__budget_on_pressure(worker->state, sdb__budget_bytes(budget));
