@@ -369,7 +369,7 @@ SDB_API int sdb_is_readonly(const sdb_db *db);
  * returns SDB_BUSY while the parent has the file open for writing, unless both share it.
  *
  * A :memory: database is copied by fork() and stays usable, provided that no other thread was using
- * it and that it has no thread for expiry or compaction.
+ * it and that it has no thread for expiry, compaction or a compaction filter.
  */
 SDB_API int sdb_is_inherited(const sdb_db *db);
 

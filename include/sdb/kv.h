@@ -69,8 +69,9 @@ SDB_API SDB_MUST_USE sdb_status sdb_keyspace_open(sdb_db *db, const char *name, 
  * sdb_compression (sdb/db.h) says how the pages of a keyspace are compressed on their way to the
  * file. In memory they are not, so only writing and reading the file cost time: per page of 8 KiB
  * some 4 µs to compress and 1 to decompress with LZ4, 10 and 2 with ZSTD (level 3; level 19 takes
- * 0.7 ms). A page that would not become smaller by at least 512 bytes is stored as it is. Values
- * too large for a page (a quarter of it) are compressed by themselves.
+ * 0.7 ms). A page that would not become smaller by at least 512 bytes is stored as it is. A value
+ * too large for a page (a quarter of it) is compressed when it is put, if that saves an eighth of
+ * it. Such a result of a merge is not.
  */
 #define SDB_COMPRESSION_LEVEL_MAX 19u
 
@@ -209,7 +210,7 @@ enum {
  * Merges all of an LSM keyspace into one run, which has each key once and nothing that is deleted:
  * then reads are quickest. Returns when that is done; others read and write meanwhile.
  * SDB_CANCELLED by `progress` (bytes; may be NULL): the next call goes on where this one ended.
- * Nothing is done to a B+tree.
+ * Nothing is done to a B+tree. It runs no compaction filter; see sdb_compaction_filter_run.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags,
                                             sdb_progress_fn progress, void *context);
