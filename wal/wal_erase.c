@@ -118,7 +118,7 @@ sdb_status sdb__wal_erase_before(struct wal *wal, uint64_t lsn)
     has_lost_segments = wal->head->first_lsn > wal->zeroed_lsn && wal->head->number > 1;
     pthread_mutex_unlock(&wal->mutex);
     TRY(status);
-    TRY(sdb__wal_remove_trimmed(wal));
+    assert(!wal->trimmed);
     for (struct wal_segment *s = segment_after(wal, NULL); s; s = segment_after(wal, s))
         TRY(erase_range(wal, s, wal->zeroed_lsn, lsn));
     if (has_lost_segments) TRY(sdb__io_folder_sync(wal->io, wal->folder));

@@ -16,6 +16,9 @@
 SDB_MUST_USE sdb_status sdb__wal_stop_reuse(struct wal *wal);
 void sdb__wal_resume_reuse(struct wal *wal);
 
+/* Tries again to remove the segments that a trim could not. A failure does not end the log. */
+SDB_MUST_USE sdb_status sdb__wal_remove_trimmed(struct wal *wal);
+
 /*
  * Durably zeroes the records before `lsn`, which is the start of a body or the end of the log. They
  * must be durable, and no superblock may need them. The log must have no archive.

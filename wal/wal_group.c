@@ -20,6 +20,7 @@
  *   al. 2020, "Can Applications Recover from fsync Failures?".
  * Not here: filling buffers (wal_append.c).
  */
+#include "wal/wal_erase.h"
 #include "wal/wal_internal.h"
 
 #include <assert.h>
@@ -421,25 +422,36 @@ static struct wal_segment *detach_locked(struct wal *wal, uint64_t lsn)
     return gone;
 }
 
-sdb_status sdb__wal_remove_trimmed(struct wal *wal)
+/* Frees the segments of a list whose files can be removed, and adds the others to wal->trimmed. */
+static sdb_status remove_segments(struct wal *wal, struct wal_segment *gone)
 {
     sdb_status status = SDB_OK;
 
-    for (struct wal_segment **link = &wal->trimmed, *segment; (segment = *link) != NULL;) {
+    while (gone) {
+        struct wal_segment *next = gone->next;
         char path[WAL_PATH_MAX];
-        sdb_status removed = sdb__wal_segment_path(wal->folder, segment->number, path);
+        sdb_status removed = sdb__wal_segment_path(wal->folder, gone->number, path);
 
         if (removed == SDB_OK) removed = sdb__io_remove(wal->io, path);
         if (removed == SDB_NOTFOUND) removed = SDB_OK;
         if (status == SDB_OK) status = removed;
-        if (removed != SDB_OK && !MUTANT(unremoved_segment_forgotten)) {
-            link = &segment->next;
-            continue;
+        if (removed == SDB_OK || MUTANT(unremoved_segment_forgotten)) {
+            sdb__wal_segment_free(wal, gone);
+        } else {
+            gone->next = wal->trimmed;
+            wal->trimmed = gone;
         }
-        *link = segment->next;
-        sdb__wal_segment_free(wal, segment);
+        gone = next;
     }
     return status;
+}
+
+sdb_status sdb__wal_remove_trimmed(struct wal *wal)
+{
+    struct wal_segment *first = wal->trimmed;
+
+    wal->trimmed = NULL;
+    return remove_segments(wal, first);
 }
 
 sdb_status sdb__wal_trim(struct wal *wal, uint64_t lsn)
@@ -455,16 +467,9 @@ sdb_status sdb__wal_trim(struct wal *wal, uint64_t lsn)
     if (status == SDB_OK) gone = detach_locked(wal, lsn);
     pthread_mutex_unlock(&wal->mutex);
     TRY(status);
-    while (gone) {
-        struct wal_segment *next = gone->next;
-
-        gone->next = wal->trimmed;
-        wal->trimmed = gone;
-        gone = next;
-    }
-    if (archived == SDB_OK) return sdb__wal_remove_trimmed(wal);
-    ASIDE(sdb__wal_remove_trimmed(wal));
-    return archived;
+    if (wal->trimmed) ASIDE(sdb__wal_remove_trimmed(wal)); /* that failure has been reported */
+    status = remove_segments(wal, gone);
+    return archived == SDB_OK ? status : archived;
 }
 
 bool sdb__wal_group_check_locked(const struct wal *wal)

@@ -233,8 +233,6 @@ void sdb__wal_group_lead_locked(struct wal *wal, bool sync);
 void sdb__wal_group_reason(char out_reason[512]);
 /* Ends the log's life for the failure just recorded; the first one wins. */
 void sdb__wal_group_die_locked(struct wal *wal);
-/* Removes the files of wal->trimmed. One that cannot be removed stays on that list. */
-SDB_MUST_USE sdb_status sdb__wal_remove_trimmed(struct wal *wal);
 /* SDB_OK, or SDB_IO with the reason of its death. */
 SDB_MUST_USE sdb_status sdb__wal_group_alive_locked(struct wal *wal);
 

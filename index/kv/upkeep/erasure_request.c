@@ -249,6 +249,7 @@ static sdb_status erase_log(sdb_db *db, enum erasure_delay *delay)
     if (!wal || passes_log_on(db) || MUTANT(log_not_erased)) return SDB_OK;
     lsn = sdb__changes_keep(db, checkpoint);
     if (lsn < checkpoint) *delay = DELAY_CHANGE_STREAM;
+    TRY(sdb__wal_remove_trimmed(wal));
     const sdb_status status = sdb__wal_erase_before(wal, lsn);
 
     return status == SDB_IO ? sdb__db_kill(db, status) : status;
