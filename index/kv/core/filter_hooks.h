@@ -13,6 +13,8 @@
 void sdb__filters_suspend(sdb_db *db);
 /* Undoes that, after a close was refused. */
 void sdb__filters_resume(sdb_db *db);
+/* Refuses a drop by the runner of another filter, which could not wait for this one. */
+SDB_MUST_USE sdb_status sdb__filters_check_drop(sdb_keyspace *keyspace);
 /* Removes a keyspace's filter. It waits for a running batch, unless a filter is the caller. */
 void sdb__filters_remove(sdb_keyspace *keyspace);
 /* Whether the background thread has ever been needed. Async-signal-safe. */

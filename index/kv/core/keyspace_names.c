@@ -471,6 +471,7 @@ sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
     bool has_turn = false;
     sdb_status status;
 
+    if (keyspace) TRY(sdb__filters_check_drop(keyspace));
     if (keyspace) TRY(sdb__turn_begin(keyspace->db, &has_turn));
     status = sdb__keyspace_drop(keyspace, SDB_DURABILITY_DEFAULT);
     if (keyspace) sdb__turn_end(keyspace->db, &has_turn);

@@ -31,7 +31,7 @@ static unsigned find_listener(struct listeners *all, sdb_listener_fn fn, const v
     return at;
 }
 
-/* A new callback must hear of a job that is failing already. */
+/* Has the jobs that are failing already reported again. */
 static void forget_errors(struct listeners *all)
 {
     for (unsigned job = 0; job < BACKGROUND_JOBS_MAX; job++) all->last_status[job] = SDB_OK;
@@ -52,7 +52,7 @@ sdb_status sdb_listener_add(sdb_db *db, sdb_listener_fn fn, void *context)
         status = FAIL(SDB_LIMIT, "%s has the maximum of %d listeners", db->path, SDB_LISTENERS_MAX);
     } else {
         all->items[all->count++] = (struct activity_listener){fn, context};
-        if (!all->on_error) forget_errors(all);
+        if (!all->on_error) forget_errors(all); /* which hears of each failure once */
         if (all->recovery.kind == SDB_ACTIVITY_RECOVERY) fn(context, &all->recovery);
     }
     (void)pthread_mutex_unlock(&all->lock);

@@ -330,6 +330,21 @@ void sdb__filters_remove(sdb_keyspace *keyspace)
     (void)pthread_mutex_unlock(&set->mutex);
 }
 
+sdb_status sdb__filters_check_drop(sdb_keyspace *keyspace)
+{
+    struct filter_set *set = keyspace->db->inherited ? NULL : find_filter_set(keyspace->db);
+
+    if (!set) return SDB_OK;
+    (void)pthread_mutex_lock(&set->mutex);
+    const struct compaction_filter *filter = find_filter(set, keyspace);
+    const bool cannot_wait = filter && filter->runner != thread_self() && is_filter_runner(set);
+
+    (void)pthread_mutex_unlock(&set->mutex);
+    if (!cannot_wait) return SDB_OK;
+    return FAIL(SDB_INVALID, "a compaction filter or its progress callback must not drop keyspace "
+                "\"%s\", which has another filter", keyspace->name);
+}
+
 bool sdb__filters_have_thread(sdb_db *db)
 {
     const struct filter_set *set = find_filter_set(db);
@@ -348,7 +363,9 @@ static sdb_status refuse_filter_runner(sdb_db *db, const char *call)
     const bool is_runner = is_filter_runner(set);
 
     (void)pthread_mutex_unlock(&set->mutex);
-    return is_runner ? FAIL(SDB_INVALID, "a compaction filter must not call %s", call) : SDB_OK;
+    if (!is_runner) return SDB_OK;
+    return FAIL(SDB_INVALID, "a compaction filter must not call %s, nor may its progress callback",
+                call);
 }
 
 static sdb_status fail_no_filter(const sdb_keyspace *keyspace)

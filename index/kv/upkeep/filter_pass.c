@@ -93,8 +93,8 @@ static sdb_status filter_entry(struct filter_batch *b, sdb_slice key, sdb_slice 
     uint64_t expiry_ms = 0;
 
     if (atomic_load(&b->task->must_stop))
-        return FAIL(SDB_CANCELLED, "the compaction filter of keyspace \"%s\" has been removed",
-                    keyspace->name);
+        return FAIL(SDB_CANCELLED, "the compaction filter of keyspace \"%s\" has been removed, or "
+                    "its database is being closed", keyspace->name);
     b->entries++;
     b->read_bytes += key.size + value.size;
     TRY(call_filter(b, key, value));

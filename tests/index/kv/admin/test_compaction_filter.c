@@ -459,13 +459,18 @@ END_TEST
 static sdb_status drop_own_keyspace(void *context, sdb_txn *txn, sdb_slice key, sdb_slice value,
                                     sdb_compaction_decision *decision)
 {
+    SAYS(sdb_keyspace_drop(kv_keyspace(db, "other")), SDB_INVALID, "has another filter");
     OK(sdb_keyspace_drop(data));
     return obey_value(context, txn, key, value, decision);
 }
 
 START_TEST(a_filter_may_drop_its_keyspace)
 {
+    sdb_compaction_filter_options manual = SDB_COMPACTION_FILTER_OPTIONS_INIT;
+
+    manual.flags = SDB_COMPACTION_FILTER_MANUAL;
     create_data(_i, 6, drop_own_keyspace, NULL);
+    OK(sdb_compaction_filter_set(kv_keyspace(db, "other"), obey_value, NULL, &manual));
     ck_assert_int_ne(run_pass(), SDB_OK);
     SAYS(run_pass(), SDB_NOTFOUND, "has no compaction filter");
     OK(sdb_compaction_filter_clear(data));
