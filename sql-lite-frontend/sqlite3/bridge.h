@@ -107,6 +107,22 @@ typedef sdb_status (*bridge_fn)(const struct bridge_scope *scope, void *context)
 int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
                 sdb_status *out_status);
 
+/*
+ * The keys for each call of sdb_get_many, which holds all its values at once. The number starts
+ * small, and follows the size of the last call's values.
+ */
+enum { BRIDGE_KEYS_FIRST = 4, BRIDGE_KEYS_MAX = 64, BRIDGE_VALUE_BYTES = 4 << 20 };
+
+static inline size_t bridge_next_key_count(const sdb_slice *values, size_t count)
+{
+    size_t bytes = 1;
+
+    for (size_t i = 0; i < count; i++) bytes += values[i].size;
+    const size_t fitting = count * BRIDGE_VALUE_BYTES / bytes + 1;
+
+    return fitting < BRIDGE_KEYS_MAX ? fitting : BRIDGE_KEYS_MAX;
+}
+
 /* ---- readers: connections that run queries for a main connection, on other threads --------- */
 
 enum { BRIDGE_NEEDS_MAIN = SQLITE_ERROR | 100 << 8 }; /* an extended result code */

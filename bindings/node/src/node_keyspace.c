@@ -154,9 +154,9 @@ static sdb_status get_value(struct session *s, struct wire_reader *in)
 /* name, as text, keys... -> each value or NULL... */
 static sdb_status get_values(struct session *s, struct wire_reader *in)
 {
-    enum { KEYS_PER_CALL = 64 };
-    sdb_slice keys[KEYS_PER_CALL], values[KEYS_PER_CALL];
-    sdb_status statuses[KEYS_PER_CALL];
+    sdb_slice keys[BRIDGE_KEYS_MAX], values[BRIDGE_KEYS_MAX];
+    sdb_status statuses[BRIDGE_KEYS_MAX];
+    size_t limit = BRIDGE_KEYS_FIRST;
     sdb_keyspace *keyspace;
     bool as_text;
 
@@ -166,11 +166,13 @@ static sdb_status get_values(struct session *s, struct wire_reader *in)
         size_t count = 0;
 
         if (s->is_cancelled(s)) return sdb_call_fail(NULL, SDB_CANCELLED, "interrupted");
-        while (in->at < in->end && count < KEYS_PER_CALL) keys[count++] = take_bytes(in);
+        while (in->at < in->end && count < limit) keys[count++] = take_bytes(in);
         PROPAGATE(sdb_get_many(s->txn, keyspace, keys, count, values, statuses));
         for (size_t i = 0; i < count; i++)
             PROPAGATE(put_result(s, statuses[i], values[i], as_text));
+        limit = bridge_next_key_count(values, count);
     }
+    PROPAGATE(sdb_get_many(s->txn, keyspace, NULL, 0, NULL, NULL)); /* releases the last values */
     put_tag(&s->reply, TAG_END);
     return SDB_OK;
 }

@@ -294,14 +294,14 @@ struct lookups {
 
 static sdb_status get_values(const struct bridge_scope *scope, void *context)
 {
-    enum { KEYS_PER_CALL = 64 };
     struct lookups *l = context;
-    sdb_slice values[KEYS_PER_CALL];
-    sdb_status statuses[KEYS_PER_CALL];
+    sdb_slice values[BRIDGE_KEYS_MAX];
+    sdb_status statuses[BRIDGE_KEYS_MAX];
+    size_t limit = BRIDGE_KEYS_FIRST;
     uint64_t ttl_ms;
 
     for (size_t first = 0, count; first < (size_t)l->count; first += count) {
-        count = (size_t)l->count - first < KEYS_PER_CALL ? (size_t)l->count - first : KEYS_PER_CALL;
+        count = (size_t)l->count - first < limit ? (size_t)l->count - first : limit;
         sdb_status status =
             sdb_get_many(scope->txn, l->keyspace, l->keys + first, count, values, statuses);
 
@@ -310,7 +310,11 @@ static sdb_status get_values(const struct bridge_scope *scope, void *context)
             if (statuses[i] == SDB_OK) status = slices_add(&l->values, values[i]);
         }
         if (status != SDB_OK) return status;
+        limit = bridge_next_key_count(values, count);
     }
+    const sdb_status released = sdb_get_many(scope->txn, l->keyspace, NULL, 0, NULL, NULL);
+
+    if (released != SDB_OK) return released;
     return l->values.size ? SDB_OK : sdb_keyspace_ttl(l->keyspace, &ttl_ms); /* is it dropped? */
 }
 
