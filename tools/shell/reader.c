@@ -79,19 +79,31 @@ static bool is_dialect_comment(struct span text)
     return starts_with(text, DIALECT_STANDARD) || starts_with(text, DIALECT_SQLITE);
 }
 
-/* Whether `text` starts with an SQL comment and not with an option such as --force. */
-static bool starts_with_comment(struct span text)
+/* Whether `text` starts with one of these options, or with --help. */
+static bool starts_with_option(struct span text, option_set options)
 {
-    struct span name;
+    if (!starts_with(text, "--")) return false;
+    struct span name = {text.at + 2, text.at + 2};
 
-    if (!starts_with(text, "--")) return starts_with(text, "/*");
-    name = (struct span){text.at + 2, text.at + 2};
     while (name.end < text.end && !is_space(*name.end) && *name.end != '=') name.end++;
     for (int id = 0; id < OPTION_TOTAL; id++)
-        if (is_one_of(name, args_option_name((enum option_id)id))) return false;
-    EACH_TOOL_OPTION(option)
-        if (is_one_of(name, option->name)) return false;
-    return true;
+        if (((options | ACCEPT(HELP)) >> id & 1) &&
+            is_one_of(name, args_option_name((enum option_id)id)))
+            return true;
+    return false;
+}
+
+/*
+ * Whether `text` starts with an SQL comment and not with an option of a command whose verb SQL has
+ * too. This set must not grow, or comments in existing scripts would turn into options.
+ */
+static bool starts_with_comment(struct span text)
+{
+    const option_set options = ACCEPT(ENGINE) | ACCEPT(COMPRESSION) | ACCEPT(TTL) | ACCEPT(FORCE) |
+                               ACCEPT(HEX);
+
+    if (!starts_with(text, "--")) return starts_with(text, "/*");
+    return !starts_with_option(text, options);
 }
 
 #define TRANSACTION_WORDS "transaction deferred immediate exclusive isolation prepared"
@@ -160,6 +172,13 @@ static bool has_capital(struct span name)
     return false;
 }
 
+static bool has_small_letter(struct span name)
+{
+    for (; name.at < name.end; name.at++)
+        if (*name.at >= 'a' && *name.at <= 'z') return true;
+    return false;
+}
+
 static bool names_shell_command(struct span name)
 {
     for (const struct shell_command *c = shell_data_commands; c->command.name; c++)
@@ -177,7 +196,8 @@ static bool has_few_operands(struct span rest, size_t max)
         while (rest.at < rest.end && is_space(*rest.at)) rest.at++;
         count++;
     }
-    return count > 0 && count <= max && !starts_with_comment(rest);
+    return count > 0 && count <= max &&
+           (!starts_with_comment(rest) || starts_with_option(rest, ACCEPT(TUPLE)));
 }
 
 /*
@@ -197,6 +217,7 @@ static bool may_be_capitalized_command(struct span verb, struct span rest)
                *ahead.at <= '9';
     if (is_one_of(verb, "commit savepoint")) return false;
     if (is_one_of(second, "call load")) return false; /* the next line may make it Cypher */
+    if (has_capital(second) && !has_small_letter(second)) return false; /* as in CREATE SEQUENCE */
     return lexeme_read(second.at, span_size(second)).kind != LEXEME_KEYWORD &&
            has_few_operands(rest, is_one_of(verb, "explain") ? 2 : 1);
 }

@@ -491,7 +491,7 @@ static int run_commit(struct shell *shell, const struct args *args)
     status = shell_sql_run(shell, "COMMIT");
     if (status == SDB_OK) return STATUS_DONE;
     (void)tool_fail_status(shell->tool, status);
-    if (status != SDB_IO)
+    if (status != SDB_IO && !shell->txn)
         tool_note("sdb: the transaction was rolled back%s",
                   status == SDB_CONFLICT ? "; retry it from begin" : "");
     return STATUS_FAILED;
