@@ -108,6 +108,9 @@ refused 'is integerkey, but' k integers
 imports '00000002=61 00000100=62' "integers become big-endian" integers --key-order convert
 like "$err" "*--mdb-flags integerkey" "and the import tells how to undo that"
 imports '00010000=62 02000000=61' "or stay as they are" integers --key-order bytewise
+"$sdb" kv put flags.sdb k a b
+run "$sdb" export flags.sdb k - --format mdb --mdb-flags dupfixed
+like "$status:$out:$err" "2::*need dupsort too*" "flags of duplicates are refused without dupsort"
 section bytevalue 'dupsort=1 reversedup=1' 61 0201 61 0102 >bad
 refused 'is dupsort,reversedup, but' k bad
 

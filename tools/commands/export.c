@@ -33,6 +33,8 @@
 
 struct export
 {
+    char (*names)[SDB_KEYSPACE_NAME_MAX + 1]; /* of all keyspaces, if they are exported */
+    uint32_t name_count;
     struct tool *tool;
     const struct args *args;
     sdb_db *db;
@@ -292,30 +294,33 @@ static int compare_for_dump(const void *a, const void *b)
     return order ? order : strcmp(a, b);
 }
 
+/* Sets job->names and job->name_count. */
+static int list_keyspaces(struct export *job)
+{
+    for (uint32_t capacity = 0;; job->name_count++) {
+        const uint32_t count = job->name_count;
+
+        if (count == capacity) {
+            void *more = realloc(job->names, (capacity + 64) * sizeof *job->names);
+
+            if (!more) return tool_fail(job->tool, "out of memory");
+            job->names = more;
+            capacity += 64;
+        }
+        const sdb_status status =
+            sdb_keyspace_next(job->db, count ? job->names[count - 1] : NULL, job->names[count]);
+
+        if (status != SDB_OK) return status < 0 ? tool_fail_status(job->tool, status) : STATUS_DONE;
+    }
+}
+
 /* All keyspaces, in a dump. */
 static int export_all(struct export *job)
 {
-    char(*names)[SDB_KEYSPACE_NAME_MAX + 1] = NULL;
-    uint32_t count = 0, capacity = 0;
-    sdb_status status = SDB_OK;
-    int done = STATUS_DONE;
+    int done = list_keyspaces(job);
+    char(*names)[SDB_KEYSPACE_NAME_MAX + 1] = job->names;
+    const uint32_t count = job->name_count;
 
-    for (;;) {
-        if (count == capacity) {
-            void *more = realloc(names, (capacity + 64) * sizeof *names);
-
-            if (!more) {
-                free(names);
-                return tool_fail(job->tool, "out of memory");
-            }
-            names = more;
-            capacity += 64;
-        }
-        status = sdb_keyspace_next(job->db, count ? names[count - 1] : NULL, names[count]);
-        if (status != SDB_OK) break;
-        count++;
-    }
-    if (status < 0) done = tool_fail_status(job->tool, status);
     if (count) qsort(names, count, sizeof *names, compare_for_dump);
     if (!done) done = target_open(&job->to, job->tool, job->target, has_force(job));
     for (uint32_t i = 0; i < count && !done; i++) done = note_settings(job, names[i]);
@@ -334,12 +339,15 @@ static int export_all(struct export *job)
 
 static int walk_text_section(struct export *job, const char *name, bool is_named)
 {
+    const unsigned flags = dump_options_mdb_flags(job->args, name);
     sdb_keyspace *keyspace;
     int done = data_keyspace(job->tool, job->db, name, &keyspace);
 
     if (done) return done;
-    text_dump_begin(&job->text, job->text_out, is_named ? name : NULL,
-                    dump_options_mdb_flags(job->args, name));
+    if (flags & (LMDB_DUPFIXED | LMDB_INTEGERDUP | LMDB_REVERSEDUP) && !(flags & LMDB_DUPSORT))
+        return tool_misuse(job->tool, "--mdb-flags dupfixed, integerdup and reversedup need "
+                           "dupsort too, which keyspace '%s' lacks", name);
+    text_dump_begin(&job->text, job->text_out, is_named ? name : NULL, flags);
     done = walk(job, keyspace, true, add_entry);
     text_dump_end(&job->text, job->text_out);
     return done;
@@ -348,19 +356,15 @@ static int walk_text_section(struct export *job, const char *name, bool is_named
 /* One pass over a keyspace, or over all that hold a program's own entries. */
 static int walk_text_dump(struct export *job, const char *keyspace)
 {
-    char name[SDB_KEYSPACE_NAME_MAX + 1], after[sizeof name] = "";
-    sdb_status status = SDB_OK;
     bool is_empty = true;
     int done = STATUS_DONE;
 
     if (keyspace) return walk_text_section(job, keyspace, args_given(job->args, "mdb-named"));
-    while (!done && (status = sdb_keyspace_next(job->db, *after ? after : NULL, name)) == SDB_OK) {
-        memcpy(after, name, strlen(name) + 1);
-        if (sdb_keyspace_is_internal(name)) continue;
-        done = walk_text_section(job, name, true);
+    for (uint32_t i = 0; i < job->name_count && !done; i++) {
+        if (sdb_keyspace_is_internal(job->names[i])) continue;
+        done = walk_text_section(job, job->names[i], true);
         is_empty = false;
     }
-    if (status < 0) return tool_fail_status(job->tool, status);
     if (!done && is_empty)
         return tool_fail(job->tool, "the database has no keyspaces, and mdb cannot hold tables");
     return done;
@@ -371,6 +375,7 @@ static int export_text_dump(struct export *job, const char *keyspace)
 {
     int done = target_open(&job->to, job->tool, job->target, has_force(job));
 
+    if (!done && !keyspace) done = list_keyspaces(job); /* once, for both passes */
     progress_begin(&job->progress, "checking", PROGRESS_ROWS);
     if (!done) done = walk_text_dump(job, keyspace);
     job->progress.what = "exporting";
@@ -378,6 +383,7 @@ static int export_text_dump(struct export *job, const char *keyspace)
     job->entries = 0;
     job->text_out = &job->out;
     if (!done) done = walk_text_dump(job, keyspace);
+    free(job->names);
     return done ? done : target_flush(&job->to, &job->out);
 }
 
@@ -425,7 +431,7 @@ static int take_options(struct export *job, const char *keyspace)
         !rows_format_is_mdb(job->format))
         return tool_misuse(job->tool,
                            "missing --table, --query or KEYSPACE; only the dump format can hold "
-                           "all keyspaces, as can mdb");
+                           "all keyspaces, and mdb holds all but the tables");
     table = job->format == FORMAT_CSV || job->format == FORMAT_TSV;
     job->separator = job->format == FORMAT_TSV ? '\t' : ',';
     if (export_separator(job->tool, args, &job->separator)) return STATUS_MISUSED;

@@ -170,8 +170,8 @@ static int take_options(struct import *job, struct rows_config *config)
                                 : tool_misuse(job->tool, "an import into a server needs KEYSPACE");
     if (config->format != FORMAT_DUMP && !rows_format_is_mdb(config->format) && !job->name)
         return tool_misuse(job->tool,
-                           "missing KEYSPACE or --table NAME; only the dump format stores keyspace "
-                           "names, as does mdb");
+                           "missing KEYSPACE or --table NAME; apart from mdb, only the dump format "
+                           "stores keyspace names");
     if (args_number(job->tool, args, OPTION_BATCH, 1, &job->batch) ||
         lifetime_option(job->tool, args, &job->ttl_ms))
         return STATUS_MISUSED;
