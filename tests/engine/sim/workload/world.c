@@ -201,7 +201,8 @@ static bool has_taken_own_ids(const struct client *client)
 {
     const struct guest *guest = client->db ? client->db->guest : NULL;
 
-    return guest && guest->own_ids_epoch;
+    return guest && guest->own_ids_epoch && guest->own_ids_epoch + 1 >= guest->epoch &&
+           strstr(sdb_errmsg(), "has gone, and this transaction with it");
 }
 
 sdb_status judge_read(struct client *client, const char *call, sdb_status status)
