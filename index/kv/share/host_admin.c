@@ -4,6 +4,7 @@
  *
  * None of them names a file, so a guest cannot make the owner use its rights on another one.
  */
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/commit_request.h"
@@ -141,6 +142,16 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
     }
 }
 
+/* This owner may not know which keyspaces were changed before it recovered the file. */
+static sdb_status drop_for_guest(sdb_keyspace *keyspace, uint64_t seen_commit,
+                                 sdb_durability durability)
+{
+    if (seen_commit < keyspace->db->host->recovered_commit && !MUTANT(drop_trusts_earlier_owner))
+        return FAIL(SDB_BUSY, "keyspace \"%s\" was not dropped: another transaction may have "
+                    "written to it before the file changed its owner", keyspace->name);
+    return sdb__keyspace_drop_unchanged(keyspace, seen_commit, durability);
+}
+
 static sdb_status run_on_keyspace(struct request *r, const struct admin *call, uint64_t id,
                                   union admin_result *result)
 {
@@ -148,7 +159,7 @@ static sdb_status run_on_keyspace(struct request *r, const struct admin *call, u
 
     TRY(sdb__request_find(r, id, &keyspace));
     switch (call->op) {
-    case ADMIN_DROP: return sdb__keyspace_drop_unchanged(keyspace, call->a - 1, call->durability);
+    case ADMIN_DROP: return drop_for_guest(keyspace, call->a - 1, call->durability);
     case ADMIN_SET_TTL: return sdb_keyspace_set_ttl(keyspace, call->a);
     case ADMIN_SET_ENGINE: return sdb_keyspace_set_engine(keyspace, (sdb_engine)(call->a & 0xff));
     case ADMIN_KEYSPACE_STAT:

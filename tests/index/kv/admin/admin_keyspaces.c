@@ -4,6 +4,7 @@
 #include <sdb/prepared.h>
 #include <sdb/txn.h>
 
+#include "index/kv/core/above.h"
 #include "tests/index/kv/admin/admin_fixture.h"
 
 static bool has_keyspace(sdb_db *db, const char *name)
@@ -464,8 +465,26 @@ START_TEST(a_locking_read_conflicts_only_on_its_key)
 }
 END_TEST
 
+START_TEST(a_conditional_drop_notices_a_write_under_an_earlier_owner)
+{
+    struct handles h;
+
+    handles_open(&h, AS_GUEST);
+    sdb_keyspace *a = kv_keyspace(h.db, "a");
+    const uint64_t seen = kv_stats(h.db).commit_sequence;
+
+    kv_put_text(kv_keyspace(h.other, "a"), "k", "v");
+    OK(sdb_close(h.other));
+    h.other = NULL;
+    SAYS(sdb__keyspace_drop_unchanged(a, seen, SDB_DURABILITY_DEFAULT), SDB_BUSY, "not dropped");
+    kv_expect(a, "k", "v");
+    handles_close(&h);
+}
+END_TEST
+
 void add_keyspace_cases(TCase *cases)
 {
+    tcase_add_test(cases, a_conditional_drop_notices_a_write_under_an_earlier_owner);
     tcase_add_loop_test(cases, a_new_keyspace_appears_with_its_data_at_the_commit, 0, MODES);
     tcase_add_loop_test(cases, a_provisional_handle_works_only_in_its_transaction, 0, 2);
     tcase_add_loop_test(cases, a_swap_keeps_options_expiries_and_older_snapshots, 0, MODES);
