@@ -6,6 +6,7 @@
  * damage that a read meets. If sdb_recover reports no loss, its copy must match all models.
  */
 #include <sdb/recover.h>
+#include <string.h>
 
 #include "tests/engine/sim/workload/nemesis.h"
 
@@ -26,8 +27,11 @@ static bool read_everything(const sdb_options *options)
 {
     struct client client = {.name = "the damaged database"};
     bool is_whole = true;
+    const sdb_status opened = sdb_open(DATABASE_PATH, options, &client.db);
 
-    if (!SUCCEEDS(&client, sdb_open(DATABASE_PATH, options, &client.db))) return false;
+    /* Without its first sector and its other superblock, nothing shows what the file is. */
+    if (opened == SDB_INVALID && strstr(sdb_errmsg(), "bad magic number")) return false;
+    if (!succeeds(&client, "sdb_open", opened)) return false;
     for (size_t i = 0; activities[i]; i++) is_whole &= verify_model(i, &client, next_moment());
     close_client(&client);
     return is_whole;
