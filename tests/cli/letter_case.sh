@@ -35,7 +35,7 @@ like "$(printf 'EXPLAIN SELECT\n1;\n' | "$sdb" :memory: 2>&1)" "*SCAN CONSTANT R
 is "$(printf 'EXPLAIN CALL\ndb.labels();\n' | "$sdb" :memory: 2>/dev/null)" \
     "$("$sdb" :memory: 'EXPLAIN CALL db.labels()' 2>/dev/null)" "also of Cypher"
 prints 'create table t(a);\nbegin;\ninsert into t values (1);\ncommit --counter is set\n;
-create --tuple table\ntable u(a);\nselect count(*) from t;' 1 "a comment may be named like an option"
+create --tuple table\ntable u(a);\nselect count(*) from t;' 1 "a comment may look like an option"
 like "$(printf 'CREATE SEQUENCE\n s;\n' | "$sdb" :memory: 2>&1)" "*does not support sequences*" \
     "a statement that sdb lacks creates no keyspace"
 for typo in 'CREATE TABEL t\n(a);' 'DROP t;'; do
