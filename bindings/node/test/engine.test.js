@@ -68,7 +68,8 @@ test('merges combine values without conflicts', t => {
   const operators = ['append', 'max', 'min'];
   for (const name of operators) keys.merge(name, name, 'b').merge(name, name, 'a');
   deepEqual(keys.getMany(operators), ['ba', 'b', 'a']);
-  deepEqual(keys.getMany(Array(50).fill(operators).flat()), Array(50).fill(['ba', 'b', 'a']).flat());
+  const repeated = (list) => Array(50).fill(list).flat();
+  deepEqual(keys.getMany(repeated(operators)), repeated(['ba', 'b', 'a']));
   throws(() => keys.getInteger('max'), /not a 64-bit integer/);
   keys.merge('s', 'union', ['b', '', 'b']).merge('s', 'union', ['é', 'a']);
   deepEqual(keys.getSet('s'), ['', 'a', 'b', 'é']);

@@ -9,8 +9,8 @@
 
 #include "engine/base/invariant.h"
 #include "index/kv/core/format_level.h"
-#include "index/kv/share/share_guest.h"
 #include "tests/engine/sim/workload/planted_faults.h"
+#include "tests/engine/sim/workload/storage/own_ids.h"
 
 enum { KIB = 1024 };
 
@@ -196,20 +196,11 @@ bool succeeds(struct client *client, const char *call, sdb_status status)
     return status == SDB_OK;
 }
 
-/* The writers of such a handle end with the unresponsive owner (index/kv/share/README.md). */
-static bool has_taken_own_ids(const struct client *client)
-{
-    const struct guest *guest = client->db ? client->db->guest : NULL;
-
-    return guest && guest->own_ids_epoch && guest->own_ids_epoch + 1 >= guest->epoch &&
-           strstr(sdb_errmsg(), "has gone, and this transaction with it");
-}
-
 sdb_status judge_read(struct client *client, const char *call, sdb_status status)
 {
     const bool keeps_snapshots = world->topology == TOPOLOGY_ONE_FILE &&
                                  !(world->faults & ~(unsigned)FAULT_PROCESS) &&
-                                 !(status == SDB_CONFLICT && has_taken_own_ids(client));
+                                 !(status == SDB_CONFLICT && was_lost_to_own_ids(client->db));
     const bool is_unusable = status < 0 && says_unusable();
 
     if ((status == SDB_FULL && !is_unusable) || (status == SDB_CONFLICT && keeps_snapshots))
