@@ -16,6 +16,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/keyspace.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/legacy/schema/early_chunks.h"
@@ -94,7 +95,10 @@ sdb_status sdb__chunks_prepare(struct chunked_row *row, bool *out_is_allowed)
         TRY(sdb__early_chunks_allow(row->txn, row->table->keyspace, out_is_allowed));
     if (!*out_is_allowed) return SDB_OK;
     if (!row->chunks) row->chunks = sdb__chunk_keyspace(row->txn, row->table->keyspace);
-    return row->chunks ? SDB_OK : create_chunk_keyspace(row);
+    if (!row->chunks) return create_chunk_keyspace(row);
+    /* An early keyspace that was dropped after the snapshot hides any later one of its name. */
+    *out_is_allowed = !atomic_load(&row->chunks->dropped);
+    return SDB_OK;
 }
 
 sdb_status sdb__keyspace_drop_with_chunks(sdb_keyspace *rows, sdb_durability durability)

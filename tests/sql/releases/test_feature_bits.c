@@ -217,6 +217,26 @@ START_TEST(a_delete_of_all_rows_survives_the_drop_of_an_empty_chunk_keyspace)
 }
 END_TEST
 
+/* In the second run, another table has given the file the bit by then. */
+START_TEST(a_large_value_is_stored_when_the_snapshot_has_a_dropped_chunk_keyspace)
+{
+    sdb_sql *other;
+
+    open_file(false);
+    sdb_sql *sql = writer;
+
+    OK(sdb_sql_open(owner, NULL, &other));
+    DO("CREATE TABLE u(a); BEGIN; INSERT INTO t VALUES (2, zeroblob(5000))");
+    ck_assert_str_eq(sql_rows(other, "BEGIN; INSERT INTO t VALUES (3, 3)"), "");
+    DO("ROLLBACK");
+    if (_i == 1) DO("INSERT INTO u VALUES (zeroblob(5000))");
+    ck_assert_str_eq(sql_rows(other, "INSERT INTO t VALUES (4, zeroblob(6000)); COMMIT"), "");
+    GIVES("SELECT a = zeroblob(6000) FROM t WHERE id = 4; PRAGMA integrity_check", "1;ok");
+    sdb_sql_close(other);
+    close_file();
+}
+END_TEST
+
 /* A crash leaves it empty. Release 0.5.0 then fills it without setting the bit. */
 START_TEST(a_chunk_keyspace_without_the_bit_is_dropped_only_if_empty)
 {
@@ -258,6 +278,8 @@ int main(void)
     tcase_add_test(cases, a_statement_does_not_keep_a_chunk_keyspace_that_only_its_snapshot_saw);
     tcase_add_loop_test(cases, a_delete_of_all_rows_survives_the_drop_of_an_empty_chunk_keyspace, 0,
                         2);
+    tcase_add_loop_test(
+        cases, a_large_value_is_stored_when_the_snapshot_has_a_dropped_chunk_keyspace, 0, 2);
     tcase_add_loop_test(cases, a_chunk_keyspace_without_the_bit_is_dropped_only_if_empty, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
