@@ -214,6 +214,7 @@ sdb_status sdb__superblock_read(struct io_queue *queue, struct io_file *file,
     _Alignas(IO_BLOCK) uint8_t bytes[SUPERBLOCK_SIZE]; /* as direct I/O wants it */
     struct superblock_pair pair = {.newest = SUPERBLOCK_SLOTS};
     sdb_status worst = SDB_OK;
+    bool has_seen_magic = false;
     char sentence[256] = "";
     uint64_t size, sequence, foreign = 0; /* of one that a newer version has written */
 
@@ -225,12 +226,16 @@ sdb_status sdb__superblock_read(struct io_queue *queue, struct io_file *file,
 
         if (status == SDB_IO || status == SDB_NOMEM) return status;
         if (status == SDB_OK) status = sdb__superblock_decode_signed(file, bytes, &pair.slot[i]);
+        const bool lacks_magic = status == SDB_INVALID && memcmp(bytes, magic, sizeof magic) != 0;
+
         pair.status[i] = status;
         if (status == SDB_OK) {
             if (pair.newest == SUPERBLOCK_SLOTS ||
                 pair.slot[i].sequence > pair.slot[pair.newest].sequence)
                 pair.newest = i;
-        } else if (worst != SDB_INVALID) {
+        } else if (lacks_magic ? worst == SDB_OK : worst != SDB_INVALID || !has_seen_magic) {
+            /* One slot with the magic number shows that this is a database. */
+            has_seen_magic = !lacks_magic;
             worst = status;
             strncpy(sentence, sdb_errmsg(), sizeof sentence - 1);
         }

@@ -579,6 +579,11 @@ START_TEST(one_damaged_superblock_is_survived_and_two_are_seen)
     OK(sdb__sim_flip(rig.io, RIG_FILE, 100, 1));
     OK(sdb__sim_flip(rig.io, RIG_FILE, SUPERBLOCK_SIZE + 100, 1));
     ck_assert_int_eq(rig_open(&rig), SDB_CORRUPT);
+    for (uint64_t slot = 0; slot < 2; slot++) { /* the other one still has the magic number */
+        OK(sdb__sim_flip(rig.io, RIG_FILE, slot * SUPERBLOCK_SIZE, 1));
+        ck_assert_int_eq(rig_open(&rig), SDB_CORRUPT);
+        OK(sdb__sim_flip(rig.io, RIG_FILE, slot * SUPERBLOCK_SIZE, 1));
+    }
     OK(sdb__sim_flip(rig.io, RIG_FILE, 0, 1));
     OK(sdb__sim_flip(rig.io, RIG_FILE, SUPERBLOCK_SIZE, 1));
     ck_assert_int_eq(rig_open(&rig), SDB_INVALID);

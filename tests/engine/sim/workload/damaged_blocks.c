@@ -29,7 +29,7 @@ static bool read_everything(const sdb_options *options)
     bool is_whole = true;
     const sdb_status opened = sdb_open(DATABASE_PATH, options, &client.db);
 
-    /* Without its first sector and its other superblock, nothing shows what the file is. */
+    /* If both superblocks have lost their magic number, nothing shows what the file is. */
     if (opened == SDB_INVALID && strstr(sdb_errmsg(), "bad magic number")) return false;
     if (!succeeds(&client, "sdb_open", opened)) return false;
     for (size_t i = 0; activities[i]; i++) is_whole &= verify_model(i, &client, next_moment());
