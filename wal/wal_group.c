@@ -467,7 +467,6 @@ sdb_status sdb__wal_trim(struct wal *wal, uint64_t lsn)
     if (status == SDB_OK) gone = detach_locked(wal, lsn);
     pthread_mutex_unlock(&wal->mutex);
     TRY(status);
-    if (wal->trimmed) ASIDE(sdb__wal_remove_trimmed(wal)); /* that failure has been reported */
     status = remove_segments(wal, gone);
     return archived == SDB_OK ? status : archived;
 }

@@ -44,7 +44,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_readers_list(sdb_db *db, sdb_open_reader_fn 
 
 typedef enum sdb_background_job {
     SDB_BACKGROUND_CHECKPOINT,
-    SDB_BACKGROUND_LOG,        /* creating a segment, or the sync of SDB_DURABILITY_GROUP */
+    SDB_BACKGROUND_LOG,        /* creating or removing a segment; SDB_DURABILITY_GROUP's sync */
     SDB_BACKGROUND_ARCHIVE,    /* copying the log to sdb_options.archive_folder */
     SDB_BACKGROUND_COMPACTION, /* of an LSM keyspace */
     SDB_BACKGROUND_EXPIRY,     /* removing expired values */

@@ -38,6 +38,7 @@
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/upkeep/disk_reserve.h"
 #include "index/kv/upkeep/log_budget.h"
+#include "wal/wal_erase.h"
 
 enum { GIVE_BACK_MOST = 256 * 1024 * 1024 }; /* bytes of holes that a checkpoint makes */
 enum { MERGED_TIMES = 4 }; /* checkpoint_bytes: when merges have written so much one is due, too */
@@ -64,6 +65,14 @@ static sdb_status write_cut(sdb_db *db, enum checkpoint_kind kind, const char *n
     return SDB_OK;
 }
 
+/* A segment that an earlier checkpoint could not remove does not fail the later ones. */
+static sdb_status retry_removals(sdb_db *db)
+{
+    const sdb_status status = sdb__wal_remove_trimmed(atomic_load(&db->wal));
+
+    return status == SDB_OK ? SDB_OK : sdb__background_result(db, SDB_BACKGROUND_LOG, status);
+}
+
 /* Gives up the log before the last checkpoint; an archive gets it first. */
 static sdb_status trim_log(void *context)
 {
@@ -75,6 +84,7 @@ static sdb_status trim_log(void *context)
     if (needed < lsn && !MUTANT(unshipped_log_trimmed)) lsn = needed;
     sdb__log_archive_prepare_trim(db);
     TRY(sdb__wal_trim(atomic_load(&db->wal), lsn));
+    ASIDE(retry_removals(db));
     sdb__wal_stats(atomic_load(&db->wal), &log);
     sdb__keyspaces_forget_names(db, log.first_lsn);
     return SDB_OK;
