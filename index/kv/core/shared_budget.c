@@ -45,6 +45,7 @@ struct budget_member {
     struct budget_member *next;
     uint64_t smallest_share; /* with which it was admitted */
     bool is_ready;
+    bool is_stuck; /* it has failed to shrink in the current call of reclaim() */
     _Atomic uint64_t share;
     _Atomic uint64_t missed_bytes, asks_at_bytes; /* since it last asked */
     _Atomic uint64_t missed_at;                   /* the budget's clock at its last miss */
@@ -210,7 +211,7 @@ static struct budget_member *find_donor(sdb_memory_budget *budget,
     struct budget_member *best = NULL;
 
     for (struct budget_member *m = budget->members; m; m = m->next)
-        if (m != taker && can_shrink(m) && m->share > least_share(m) &&
+        if (m != taker && !m->is_stuck && can_shrink(m) && m->share > least_share(m) &&
             (m->share > fair_share || is_idle(budget, m)) && is_better_donor(budget, m, best))
             best = m;
     return best;
@@ -227,7 +228,7 @@ static bool shrink_donor(sdb_memory_budget *budget, struct budget_member *donor,
 
     if (kept && !MUTANT(kept_pages_reassigned)) {
         set_share(budget, donor, share - bytes + kept);
-        donor->missed_at = budget->clock; /* so that the next taker tries another one */
+        donor->missed_at = budget->clock; /* so that idle members are asked before it */
     }
     if (donor->share <= least_share(donor) + STEP_BYTES_MIN) sdb__pager_free_spares(pager);
     budget->reclaimed += share - donor->share;
@@ -253,8 +254,9 @@ static uint64_t reclaim(sdb_memory_budget *budget, const struct budget_member *t
         if (share <= kept) break; /* it has changed since it was chosen */
         const uint64_t taken = lesser_size(share - kept, budget->assigned + bytes - budget->bytes);
 
-        if (!shrink_donor(budget, donor, taken)) break;
+        donor->is_stuck = !shrink_donor(budget, donor, taken);
     }
+    for (struct budget_member *m = budget->members; m; m = m->next) m->is_stuck = false;
     return budget->bytes - lesser_size(budget->assigned, budget->bytes);
 }
 
