@@ -36,8 +36,10 @@ is "$(printf 'EXPLAIN CALL\ndb.labels();\n' | "$sdb" :memory: 2>/dev/null)" \
     "$("$sdb" :memory: 'EXPLAIN CALL db.labels()' 2>/dev/null)" "also of Cypher"
 prints 'create table t(a);\nbegin;\ninsert into t values (1);\ncommit --counter is set\n;
 create --tuple table\ntable u(a);\nselect count(*) from t;' 1 "a comment may look like an option"
-like "$(printf 'CREATE SEQUENCE\n s;\n' | "$sdb" :memory: 2>&1)" "*does not support sequences*" \
-    "a statement that sdb lacks creates no keyspace"
+for start in 'CREATE SEQUENCE' 'Create sequence'; do
+    like "$(printf '%s\n s;\n' "$start" | "$sdb" :memory: 2>&1)" "*does not support sequences*" \
+        "a statement that sdb lacks creates no keyspace"
+done
 for typo in 'CREATE TABEL t\n(a);' 'DROP t;'; do
     like "$(printf '%b\n' "$typo" | "$sdb" :memory: 2>&1)" "*syntax error*" \
         "mistyped SQL is reported as SQL"

@@ -217,7 +217,10 @@ static bool may_be_capitalized_command(struct span verb, struct span rest)
                *ahead.at <= '9';
     if (is_one_of(verb, "commit savepoint")) return false;
     if (is_one_of(second, "call load")) return false; /* the next line may make it Cypher */
-    if (has_capital(second) && !has_small_letter(second)) return false; /* as in CREATE SEQUENCE */
+    /* Objects of other SQL databases, which are not keywords here. */
+    if (is_one_of(second, "sequence schema type domain function procedure extension role user") ||
+        (has_capital(second) && !has_small_letter(second)))
+        return false;
     return lexeme_read(second.at, span_size(second)).kind != LEXEME_KEYWORD &&
            has_few_operands(rest, is_one_of(verb, "explain") ? 2 : 1);
 }
