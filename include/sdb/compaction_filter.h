@@ -68,6 +68,7 @@ typedef struct sdb_compaction_filter_options {
  *
  * `context` must stay valid until sdb_compaction_filter_clear, sdb_keyspace_drop or sdb_close has
  * succeeded. Each of them waits for a running call of the filter, and there is none afterwards.
+ * So a filter that drops a keyspace with another filter gets SDB_INVALID.
  *
  * SDB_INVALID: the keyspace belongs to SQL, a service or a data model; or a filter is the caller.
  * SDB_NOTFOUND: it has been dropped. SDB_READONLY: the handle is read-only. SDB_NOMEM: there is no

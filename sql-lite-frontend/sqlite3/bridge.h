@@ -109,7 +109,7 @@ int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
 
 /*
  * The keys for each call of sdb_get_many, which holds all its values at once. The number starts
- * small, and follows the size of the last call's values.
+ * small, at most doubles, and follows the size of the last call's values.
  */
 enum { BRIDGE_KEYS_FIRST = 4, BRIDGE_KEYS_MAX = 64, BRIDGE_VALUE_BYTES = 4 << 20 };
 
@@ -119,8 +119,9 @@ static inline size_t bridge_next_key_count(const sdb_slice *values, size_t count
 
     for (size_t i = 0; i < count; i++) bytes += values[i].size;
     const size_t fitting = count * BRIDGE_VALUE_BYTES / bytes + 1;
+    const size_t most = 2 * count < BRIDGE_KEYS_MAX ? 2 * count : BRIDGE_KEYS_MAX;
 
-    return fitting < BRIDGE_KEYS_MAX ? fitting : BRIDGE_KEYS_MAX;
+    return fitting < most ? fitting : most;
 }
 
 /* ---- readers: connections that run queries for a main connection, on other threads --------- */
