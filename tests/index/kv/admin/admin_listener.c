@@ -6,8 +6,8 @@
 #include "tests/index/kv/admin/admin_fixture.h"
 
 struct heard {
-    _Atomic unsigned counts[SDB_ACTIVITY_ERROR + 1];
     sdb_activity last[SDB_ACTIVITY_ERROR + 1]; /* its pointers are not valid */
+    _Atomic unsigned counts[SDB_ACTIVITY_ERROR + 1];
     char keyspace[SDB_KEYSPACE_NAME_MAX + 1], path[300];
 };
 
