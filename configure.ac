@@ -194,6 +194,7 @@ AS_IF([sdb_has_feature server], [have_server=yes
 AM_CONDITIONAL([WITH_SERVER], [test "$have_server" = yes])
 # The sdb program loads the library on demand. A sanitizer's dlopen() ignores the program's rpath.
 AM_CONDITIONAL([LOADS_SERVER], [test "$have_server$enable_shared$enable_sanitizers" = yesyesno])
+AM_CONDITIONAL([BUILDS_SHARED], [test "$enable_shared" = yes])
 AC_ARG_WITH([javascript], [AS_HELP_STRING([--with-javascript=DIR], [where codemirror (version 5)
   and chart.js (version 3) are, for the web console; the default is /usr/share/javascript])],
   [], [with_javascript=auto])

@@ -17,7 +17,7 @@
 #include <string.h>
 
 /* A driver must also start on the shared library of release 0.5.0 (--previous). */
-#if defined(__ELF__) && defined(PIC)
+#if defined(__ELF__) && defined(LINKS_SHARED_SDB)
 #pragma weak sdb_get_many
 #define HAS_GET_MANY (sdb_get_many != NULL)
 #else
