@@ -256,6 +256,23 @@ START_TEST(readers_see_what_was_written_since)
 }
 END_TEST
 
+/* A reader looks in the cache first, so a writer can load and change the page between its looks. */
+START_TEST(a_cached_page_is_not_read_through_the_mapping)
+{
+    const sdb_slice key = key_of(0);
+    struct optimistic seen;
+
+    store_values(SMALL, 0);
+    ck_assert(sdb__btree_see_leaf(&keyspace->tree, (struct bytes){key.data, key.size}, false, NULL,
+                                  &seen));
+    const uint64_t id = seen.id;
+
+    ck_assert(mapped_look_verified(db->pager, id, &seen));
+    OK(sdb__optimistic_fetch(db->pager, id));
+    ck_assert(!mapped_look_verified(db->pager, id, &seen));
+}
+END_TEST
+
 START_TEST(readers_see_buffered_changes)
 {
     static unsigned rounds[MANY_KEYS];
@@ -534,6 +551,7 @@ int main(void)
         tcase_add_test(cases, later_damage_fails_a_write_before_it_is_logged);
         tcase_add_loop_test(cases, later_damage_does_not_reach_a_copy, 0, 2);
         tcase_add_test(cases, later_damage_does_not_pass_a_compaction);
+        tcase_add_test(cases, a_cached_page_is_not_read_through_the_mapping);
         tcase_add_test(cases, readers_see_buffered_changes);
         tcase_add_test(cases, an_id_that_was_reused_is_not_mapped);
         tcase_add_test(cases, an_outdated_address_stays_readable);
