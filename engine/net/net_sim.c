@@ -62,6 +62,7 @@ struct host {
 
 struct partition {
     struct net_address from, to;
+    size_t min_size; /* smaller segments pass */
 };
 
 struct net_sim {
@@ -107,10 +108,11 @@ static struct net_listener *find_listener(const struct net_loop *loop, uint16_t 
 }
 
 static bool is_partitioned(const struct net_sim *sim, const struct net_address *from,
-                           const struct net_address *to)
+                           const struct net_address *to, size_t size)
 {
     for (size_t i = 0; i < sim->partition_count; i++)
-        if (sdb__address_same_host(&sim->partitions[i].from, from) &&
+        if (size >= sim->partitions[i].min_size &&
+            sdb__address_same_host(&sim->partitions[i].from, from) &&
             sdb__address_same_host(&sim->partitions[i].to, to))
             return true;
     return false;
@@ -141,10 +143,11 @@ static void reschedule(struct endpoint *endpoint)
 {
     struct net_sim *sim = endpoint->sim;
     const struct host *host = endpoint->is_closed ? NULL : host_of(endpoint);
+    const size_t size = first_segment(endpoint) ? first_segment(endpoint)->size : 0;
     uint64_t at_ns = NET_FOREVER, now_ns = sdb__netsim_now_ns(sim);
 
     if (host && !host->is_paused &&
-        !is_partitioned(sim, &endpoint->peer->address, &endpoint->address)) {
+        !is_partitioned(sim, &endpoint->peer->address, &endpoint->address, size)) {
         at_ns = next_in_order_ns(endpoint);
         if (endpoint->reset_ns < at_ns) at_ns = endpoint->reset_ns;
     }
@@ -527,7 +530,7 @@ static sdb_status sim_send_datagram(struct net_datagram_socket *socket,
 {
     const struct net_address *from = sdb__datagram_address(socket);
     struct net_sim *sim = ((struct host *)socket->listener.loop->backend)->sim;
-    const struct host *host = is_partitioned(sim, from, to) ? NULL : find_host(sim, to);
+    const struct host *host = is_partitioned(sim, from, to, 0) ? NULL : find_host(sim, to);
     struct net_listener *receiver = host ? find_listener(host->loop, to->port, true) : NULL;
     int copies = 1 + (random_below(&sim->random, 1000000) < sim->faults.duplicates_per_million);
 
@@ -604,9 +607,15 @@ void sdb__netsim_set_faults(struct net_sim *sim, const struct net_sim_faults *fa
 sdb_status sdb__netsim_partition(struct net_sim *sim, const struct net_address *from,
                                  const struct net_address *to)
 {
+    return sdb__netsim_hold_large(sim, from, to, 0);
+}
+
+sdb_status sdb__netsim_hold_large(struct net_sim *sim, const struct net_address *from,
+                                  const struct net_address *to, size_t min_size)
+{
     TRY(sdb__mem_reserve(sim->allocator, &sim->partitions, &sim->partition_capacity,
                          sim->partition_count + 1, sizeof *sim->partitions));
-    sim->partitions[sim->partition_count++] = (struct partition){*from, *to};
+    sim->partitions[sim->partition_count++] = (struct partition){*from, *to, min_size};
     reschedule_all(sim);
     return SDB_OK;
 }

@@ -58,6 +58,9 @@ uint64_t sdb__netsim_hash(const struct net_sim *sim);
  */
 sdb_status sdb__netsim_partition(struct net_sim *sim, const struct net_address *from,
                                  const struct net_address *to);
+/* The same for each segment of `min_size` bytes or more, and what follows it on its connection. */
+sdb_status sdb__netsim_hold_large(struct net_sim *sim, const struct net_address *from,
+                                  const struct net_address *to, size_t min_size);
 void sdb__netsim_heal(struct net_sim *sim);
 /* Resets all connections between two IP addresses. Bytes in flight are lost. */
 void sdb__netsim_reset(struct net_sim *sim, const struct net_address *a,

@@ -137,6 +137,7 @@ struct sdb_raft {
     uint64_t election_start_ms, election_timeout_ms; /* a leader's: for the quorum check */
     uint64_t early_ms, early_until_ms; /* after losing the leader: the next try, and the last */
     uint64_t takeover_until_ms;        /* a TIMEOUT_NOW is pending until then */
+    uint64_t passive_until_ms;         /* it has resigned, and starts no election by itself */
 
     uint64_t heartbeat_due_ms, term_start, transfer_to, transfer_until_ms;
     uint64_t commit_at_check; /* the commit index at the previous quorum check */

@@ -248,7 +248,7 @@ uint64_t sdb__raft_election_deadline(const sdb_raft *raft)
     if (!may_campaign(raft)) return raft->leader ? timeout_ms : RAFT_NEVER;
     if (raft->now_ms < raft->takeover_until_ms) return raft->now_ms;
     if (raft->role == SDB_RAFT_FOLLOWER && is_sole_voter(raft)) return raft->now_ms;
-    return raft_min(timeout_ms, raft->early_ms);
+    return raft_max(raft_min(timeout_ms, raft->early_ms), raft->passive_until_ms);
 }
 
 void sdb__raft_election_timer(sdb_raft *raft)

@@ -8,6 +8,9 @@
 #include "engine/base/invariant.h"
 #include "engine/base/status.h"
 #include "engine/cluster/raft/raft_core.h"
+#include "engine/cluster/raft/raft_resign.h"
+
+enum { PASSIVE_ELECTIONS = 3 }; /* the other members time out within 2 */
 
 static sdb_status append(sdb_raft *raft, sdb_raft_entry_type type, sdb_slice data)
 {
@@ -175,6 +178,14 @@ static void resign(sdb_raft *raft)
         sdb__raft_offer_leadership(raft, successor);
     }
     sdb__raft_become_follower(raft, raft->term, 0);
+}
+
+void sdb__raft_resign(sdb_raft *raft, uint64_t now_ms)
+{
+    assert(raft->role == SDB_RAFT_LEADER);
+    raft_set_time(raft, now_ms);
+    raft->passive_until_ms = raft->now_ms + (uint64_t)PASSIVE_ELECTIONS * raft->options.election_ms;
+    resign(raft);
 }
 
 void sdb__raft_leader_config_changed(sdb_raft *raft)

@@ -32,6 +32,7 @@ enum {
     NODE_MAX_SEEDS = 8,          /* addresses to join through */
     NODE_CLIENT_ADDRESS_MAX = 256, /* with its NUL */
     NODE_ERROR_MAX = 384,
+    NODE_MAX_PROBLEM = 15,
     NODE_MAX_TXN_BYTES = 1024 * 1024 * 1024 /* of one transaction's log record */
 };
 
@@ -106,6 +107,8 @@ struct node_options {
     void (*synced)(void *context, uint64_t duration_ns);
     /* Optional, for checking invariants: the entry is committed, and is about to be applied. */
     void (*committed)(void *context, uint64_t index, uint64_t term, sdb_slice data);
+    /* Optional: a code up to NODE_MAX_PROBLEM for the other members, or 0 if all is well. */
+    unsigned (*problem)(void *context);
     void *context;
 };
 
@@ -168,6 +171,17 @@ enum node_state {
 
 enum node_role { NODE_FOLLOWER, NODE_CANDIDATE, NODE_LEADER, NODE_LEARNER };
 
+/* Why a running member is not known to be current. It has lasted for `request_timeout_ms`. */
+enum node_fault {
+    NODE_HEALTHY,
+    NODE_NO_QUORUM,     /* no leader has reported that it hears this member */
+    NODE_CANNOT_COMMIT, /* there is a leader, but its entries do not reach a majority */
+    NODE_LAGGING        /* committed entries are not applied here */
+};
+
+/* A sentence for the operator. */
+const char *sdb__node_fault_text(enum node_fault fault);
+
 struct node_member {
     struct peer_node peer;
     char client_address[NODE_CLIENT_ADDRESS_MAX];
@@ -175,6 +189,8 @@ struct node_member {
     bool is_permanent_learner;
     /* The last level that it and its replicas have confirmed (index/kv/core/format_level.h). */
     unsigned format_level;
+    unsigned problem;    /* another member's last options.problem; 0 if that is too old */
+    uint64_t problem_ns; /* when it was heard */
     /* The rest is as the leader sees it. Other members receive it with the leader's heartbeats. */
     uint64_t match_index;  /* the last entry that it has on disk */
     uint64_t lag;          /* committed entries that it lacks */
@@ -193,7 +209,10 @@ struct node_status {
     bool is_writable; /* it leads, has applied all earlier terms, and is not handing over */
     bool uses_pieces; /* it leads, and lets other commits pass a large one */
     uint64_t term, first_index, last_index, commit_index, applied_index, log_bytes;
+    enum node_fault fault; /* as of the last heartbeat interval */
+    uint64_t report_age_ms; /* of the members' progress; 0 on the leader, UINT64_MAX without any */
     /* Counters since sdb__node_open. */
+    uint64_t commit_stalls; /* times that it has stepped down because it could not commit */
     uint64_t leader_changes, proposals, log_syncs, read_rounds, snapshots_sent, snapshots_received;
     sdb_status failure; /* SDB_OK while it is joining or running */
     char error[NODE_ERROR_MAX];

@@ -66,6 +66,7 @@ enum {
     FEATURES_PIECES = 1,
     FEATURES_PROVISIONAL = 2 /* the sender has just restarted, and may not know its replicas */
 };
+enum { FEATURES_PROBLEM_SHIFT = 4 }; /* the upper bits are the sender's node_options.problem */
 
 enum { LEVEL_ITEM_BYTES = 9, LEVELS_NAME_MAX = 110 };
 enum { LEVELS_MAX_BYTES = 1 + NODE_MAX_MEMBERS * LEVEL_ITEM_BYTES + LEVELS_NAME_MAX };

@@ -138,7 +138,8 @@ static void state_level(struct raft_node *node, const struct peer_node *to)
     struct node_message message = {
         .type = MESSAGE_FEATURES, .id = sdb__format_level_own(), .offset = own.level,
         .code = (uint8_t)((own.level >= FORMAT_LEVEL_PIECES ? FEATURES_PIECES : 0) |
-                          (is_provisional(node) ? FEATURES_PROVISIONAL : 0))};
+                          (is_provisional(node) ? FEATURES_PROVISIONAL : 0) |
+                          node->levels.stated_problem << FEATURES_PROBLEM_SHIFT)};
 
     if (record_of(node, to->id)->stated_ms)
         message.data = sdb__node_levels_encode(node, own.reader, room);
@@ -187,8 +188,12 @@ void sdb__node_on_features(struct raft_node *node, const struct peer_node *from,
                            const struct node_message *message)
 {
     struct member_level *record;
+    struct node_member *member;
 
     if (node->options.send || !node_lists(node, from->id)) return;
+    member = &node->members[sdb__member_table_find(&node->table, from->id)];
+    member->problem = (unsigned)message->code >> FEATURES_PROBLEM_SHIFT;
+    member->problem_ns = node_now_ns(node);
     record = record_of(node, from->id);
     if (message->id) {
         on_stated_level(node, from, message);
@@ -310,9 +315,14 @@ static void state_level_to_all(struct raft_node *node)
 {
     struct node_levels *levels = &node->levels;
     const unsigned level = own_limit(node).level;
+    const unsigned problem =
+        node->options.problem ? node->options.problem(node->options.context) : 0;
 
-    if (level == levels->stated_level && is_recent(node, levels->stated_ms, 1)) return;
+    if (level == levels->stated_level && problem == levels->stated_problem &&
+        is_recent(node, levels->stated_ms, 1))
+        return;
     levels->stated_level = level;
+    levels->stated_problem = problem;
     levels->stated_ms = node_now_ms(node);
     for (size_t i = 0; i < node->table.count; i++) {
         const struct peer_node *peer = &node->members[i].peer;

@@ -14,6 +14,7 @@
 #include "services/cluster/node/node_state.h"
 
 enum { STRANGER_COUNT = sizeof((struct raft_node *)0)->strangers / sizeof(struct peer_node) };
+enum { PROBLEM_LIFETIME = 3 }; /* in election timeouts; a member repeats its problem in each */
 
 static struct node_member *find_member(struct raft_node *node, uint64_t id)
 {
@@ -173,16 +174,20 @@ sdb_status sdb__node_choose_successor(const struct raft_node *node, uint64_t *ou
 {
     const sdb_raft_config *config = node_core(node).config;
     uint64_t best_match = 0;
+    bool best_is_well = false;
 
     for (size_t i = 0; config && i < config->count; i++) {
         const sdb_raft_member *member = &config->members[i];
+        const size_t at = sdb__member_table_find(&node->table, member->id);
+        const bool is_well = at < node->table.count && !node->members[at].problem;
         sdb_raft_progress progress = {.size = sizeof progress};
 
         if (member->id != node->status.id && (member->roles & SDB_RAFT_VOTER) &&
             sdb__node_is_reachable(node, member->id) &&
-            sdb_raft_get_progress(node->raft, member->id, &progress) &&
-            progress.match > best_match) {
+            sdb_raft_get_progress(node->raft, member->id, &progress) && progress.match &&
+            (is_well == best_is_well ? progress.match > best_match : is_well || !best_match)) {
             best_match = progress.match;
+            best_is_well = is_well;
             *out_id = member->id;
         }
     }
@@ -224,7 +229,7 @@ static void read_progress(struct raft_node *node, const sdb_raft_info *core)
         if (member->peer.id == node->status.id) member->silence_ms = 0;
     }
     node->reported_commit = core->commit;
-    node->reported_ns = node_now_ns(node);
+    node->reported_ns = node->aged_ns = node_now_ns(node);
 }
 
 static void send_progress(struct raft_node *node, const sdb_raft_info *core)
@@ -263,23 +268,12 @@ void sdb__node_on_progress(struct raft_node *node, const struct node_message *me
         member->match_index = get_u64(item + 8);
         member->silence_ms = get_u64(item + 16);
         member->is_receiving_snapshot = item[24];
+        if (member->peer.id == node->status.id &&
+            member->silence_ms < node->options.election_timeout_ms)
+            sdb__node_health_note_report(node, message->offset);
     }
     node->reported_commit = message->offset;
-    node->reported_ns = node_now_ns(node);
-}
-
-/* A leader whose disk hangs still sends heartbeats, but can finish no write. */
-static void leave_hung_disk(struct raft_node *node, const sdb_raft_info *core)
-{
-    const uint64_t busy_ms = (node_now_ns(node) - node->storage.started_ns) / NET_MS;
-    uint64_t successor = 0;
-
-    if (!node->storage.job.is_active || busy_ms < node->options.request_timeout_ms ||
-        core->transfer_to || sdb__node_choose_successor(node, &successor) != SDB_OK ||
-        sdb_raft_transfer(node->raft, node_now_ms(node), successor) != SDB_OK)
-        return;
-    sdb__node_log(node, NODE_LOG_WARN, "handing over the leadership: a write to the Raft log has "
-                  "taken %" PRIu64 " ms so far", busy_ms);
+    node->reported_ns = node->aged_ns = node_now_ns(node);
 }
 
 void sdb__node_members_tick(struct raft_node *node)
@@ -292,7 +286,6 @@ void sdb__node_members_tick(struct raft_node *node)
     }
     if (sdb__node_may_change(node) && link_is_alone(&node->changes))
         promote_learner(node, core.config);
-    leave_hung_disk(node, &core);
     node->promotion_index = core.commit;
     send_progress(node, &core);
 }
@@ -325,8 +318,8 @@ const struct node_member *sdb__node_members(struct raft_node *node, size_t *out_
 
     if (core.role == SDB_RAFT_LEADER) read_progress(node, &core);
     /* Without news from a leader, the silences grow. */
-    age_ms = (node_now_ns(node) - node->reported_ns) / NET_MS;
-    node->reported_ns += age_ms * NET_MS;
+    age_ms = (node_now_ns(node) - node->aged_ns) / NET_MS;
+    node->aged_ns += age_ms * NET_MS;
     for (size_t i = 0; i < node->table.count; i++) {
         struct node_member *member = &node->members[i];
 
@@ -334,6 +327,8 @@ const struct node_member *sdb__node_members(struct raft_node *node, size_t *out_
         if (member->silence_ms < UINT64_MAX - age_ms) member->silence_ms += age_ms;
         if (member->peer.id == node->status.id) member->silence_ms = 0;
         member->is_reachable = member->silence_ms < election_ms;
+        if (node_now_ns(node) - member->problem_ns > PROBLEM_LIFETIME * node_election_ns(node))
+            member->problem = 0;
         member->lag = node->reported_commit > member->match_index
                           ? node->reported_commit - member->match_index : 0;
     }
@@ -354,6 +349,9 @@ const struct node_status *sdb__node_status(struct raft_node *node)
         status->role = NODE_LEADER;
     else
         status->role = core.role == SDB_RAFT_FOLLOWER ? NODE_FOLLOWER : NODE_CANDIDATE;
+    status->report_age_ms = core.role == SDB_RAFT_LEADER ? 0
+                            : node->reported_ns ? (node_now_ns(node) - node->reported_ns) / NET_MS
+                                                : UINT64_MAX;
     status->term = core.term;
     status->first_index = core.compacted_index + 1;
     status->last_index = core.last_index;

@@ -50,6 +50,14 @@ uint64_t sdb__node_source_limit(const struct raft_node *node)
     return source->job.is_active || copy_is_in_use(node) ? source->description.index : UINT64_MAX;
 }
 
+uint64_t sdb__node_source_progress(struct raft_node *node, uint64_t to)
+{
+    const struct snapshot_sender *sender = find_sender(node, to);
+
+    if (!sender) return 0;
+    return node->source.job.is_active ? node_now_ns(node) : sender->progress_ns;
+}
+
 /* ---- The copy ---- */
 
 static sdb_status replace_copy(void *context)
@@ -216,6 +224,8 @@ void sdb__node_on_snapshot_reply(struct raft_node *node, const struct peer_node 
     if (node_now_ns(node) - sender->advanced_ns <
         MAX_IDLE * node_election_ns(node) + source->info.bytes * BUSY_NS_PER_BYTE)
         sender->heard_ns = node_now_ns(node);
+    if (message->code == SNAPSHOT_BUSY || message->offset != sender->offset)
+        sender->progress_ns = sender->heard_ns;
     if (message->code == SNAPSHOT_INSTALLED) {
         node->status.snapshots_sent++;
         source->is_stale = true; /* it takes disk space, and a later member wants a newer one */

@@ -133,6 +133,7 @@ struct snapshot_sender {
     uint64_t to;         /* 0: unused */
     bool uses_copy;      /* otherwise it waits for one */
     uint64_t sent_ns, heard_ns, advanced_ns;
+    uint64_t progress_ns; /* of the last reply that asked for a later chunk, or was busy */
     struct node_job job; /* reads and owns the next fields */
     uint64_t offset;
     struct buffer chunk;
@@ -212,6 +213,7 @@ struct node_levels {
     struct member_level records[NODE_MAX_LEVELS];
     struct peer_node joiner; /* that this leader is adding; id 0: none */
     unsigned stated_level;   /* the last one that this member has sent to all */
+    unsigned stated_problem; /* the same */
     uint64_t stated_ms, started_ms, retry_ms;
     bool has_resumed, is_unsaved;
     struct node_job job; /* stores and owns the next two fields */
@@ -223,6 +225,18 @@ struct node_levels {
 struct leader_time {
     uint64_t index, time_ms;
     uint64_t ticket; /* of the last read that has asked for it */
+};
+
+/* A report is a progress message of a leader that hears this member, or a leader's own tick. */
+struct node_health {
+    uint64_t reported_ns;
+    uint64_t committing_ns; /* when a leader was last known to have committed in its term */
+    bool has_target, is_lagging;
+    uint64_t target, target_ns; /* a reported commit index that is still to be applied */
+    /* On the leader: the state at the last tick, and for how long it has not changed. */
+    uint64_t term, commit, catch_up;
+    uint64_t stalled_ms; /* entries wait, and none was committed */
+    uint64_t idle_ms;    /* and no voter came closer to storing them */
 };
 
 struct raft_node {
@@ -246,10 +260,12 @@ struct raft_node {
     struct {
         uint64_t id, first_ns, last_ns;
     } wanderer; /* the member whose messages have last come from changing addresses */
-    uint64_t reported_commit, reported_ns; /* of the last progress message */
+    uint64_t reported_commit, reported_ns; /* of the last progress message; the time may be 0 */
+    uint64_t aged_ns;                      /* the members' silences are as of this time */
     uint64_t elected_ns;                   /* when the current leader became known */
     uint64_t promotion_index;              /* a learner that has this entry has caught up */
     struct node_levels levels;
+    struct node_health health;
     bool has_changed;
     uint64_t warned_ns;
 
@@ -419,10 +435,19 @@ sdb_status sdb__node_change(struct raft_node *node, const struct member_record *
                             unsigned roles, uint64_t *out_index);
 /* Fails with SDB_INVALID if the group could not continue without the member. */
 sdb_status sdb__node_check_removal(const struct raft_node *node, uint64_t id);
-/* Of the other reachable voters, the one with the longest log. Fails with SDB_INVALID. */
+/*
+ * Of the other reachable voters, preferably those without a problem, the one with the longest log.
+ * Fails with SDB_INVALID.
+ */
 sdb_status sdb__node_choose_successor(const struct raft_node *node, uint64_t *out_id);
 void sdb__node_members_tick(struct raft_node *node);
 void sdb__node_on_progress(struct raft_node *node, const struct node_message *message);
+
+/* node_health.c */
+/* The leader has a quorum, hears this member, and has committed up to this index. */
+void sdb__node_health_note_report(struct raft_node *node, uint64_t commit);
+/* Sets status.fault. A leader may step down or begin to hand over. */
+void sdb__node_health_tick(struct raft_node *node);
 
 /* node_features.c */
 /* States this member's level, and decides whether commits are sent in pieces. */
@@ -474,6 +499,8 @@ void sdb__node_expiry_hear(struct raft_node *node, const sdb_raft_message *reply
 void sdb__node_expiry_run(struct raft_node *node, bool has_new_role);
 
 /* node_waits.c */
+/* How much longer than its timeout a read may wait, during and just after a large apply. */
+uint64_t sdb__node_read_grace_ns(const struct raft_node *node);
 /* The ticket of the oldest read that still waits, or UINT64_MAX. */
 uint64_t sdb__node_first_read_ticket(const struct raft_node *node);
 /* Any thread. Gives a wait its status and sdb_errmsg(); sdb__node_waits_run calls it back. */
@@ -498,6 +525,8 @@ void sdb__node_export_tick(struct raft_node *node);
 void sdb__node_source_init(struct raft_node *node);
 void sdb__node_source_request(struct raft_node *node, uint64_t to);
 void sdb__node_source_tick(struct raft_node *node);
+/* A number that changes as long as the snapshot for this member is created, sent or installed. */
+uint64_t sdb__node_source_progress(struct raft_node *node, uint64_t to);
 /* The index up to which transfers allow the log to be compacted. */
 uint64_t sdb__node_source_limit(const struct raft_node *node);
 void sdb__node_on_snapshot_reply(struct raft_node *node, const struct peer_node *from,

@@ -193,8 +193,10 @@ static void on_keepalive(struct raft_node *node, const struct peer_node *from,
         .type = message->code ? SDB_RAFT_HEARTBEAT : SDB_RAFT_HEARTBEAT_REPLY,
         .from = from->id, .to = node->status.id, .term = core.term};
 
-    if (message->id == core.term && core.leader == (message->code ? from->id : node->status.id))
-        (void)sdb_raft_step(node->raft, node_now_ms(node), &empty);
+    if (message->id != core.term || core.leader != (message->code ? from->id : node->status.id))
+        return;
+    (void)sdb_raft_step(node->raft, node_now_ms(node), &empty);
+    node->health.idle_ms = 0; /* a follower whose loop is busy will answer later */
 }
 
 static void dispatch(struct raft_node *node, const struct peer_node *from,
@@ -475,6 +477,7 @@ static void tick(void *context)
     sdb__node_waits_expire(node);
     sdb__node_join_tick(node);
     if (!node->raft) return;
+    sdb__node_health_tick(node);
     sdb__node_members_tick(node);
     sdb__node_source_tick(node);
     sdb__node_export_tick(node);

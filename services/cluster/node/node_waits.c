@@ -43,8 +43,7 @@ static void pass_reads(struct list_link *list, uint64_t ticket)
     }
 }
 
-/* How much longer than its timeout a read may wait, during and just after a large apply. */
-static uint64_t read_grace_ns(const struct raft_node *node)
+uint64_t sdb__node_read_grace_ns(const struct raft_node *node)
 {
     const bool has_grace =
         sdb__node_is_applying_large(node) || node_now_ns(node) < node->apply.grace_until_ns;
@@ -55,7 +54,8 @@ static uint64_t read_grace_ns(const struct raft_node *node)
 /* A leader whose apply hangs can serve no request, so its checks must time out as its reads do. */
 static uint64_t quorum_ticket(const struct raft_node *node)
 {
-    const uint64_t limit_ns = node->options.request_timeout_ms * NET_MS + read_grace_ns(node);
+    const uint64_t limit_ns =
+        node->options.request_timeout_ms * NET_MS + sdb__node_read_grace_ns(node);
 
     if (node->status.is_writable && node_now_ns(node) - node->apply.started_ns < limit_ns)
         return sdb__raft_confirmed_ticket(node->raft);
@@ -288,8 +288,8 @@ void sdb__node_waits_expire(struct raft_node *node)
 {
     if (!node->is_halted && sdb__node_is_applying_large(node))
         node->apply.grace_until_ns = node_now_ns(node) + node->options.request_timeout_ms * NET_MS;
-    expire(node, &node->reads, read_grace_ns(node));
-    expire(node, &node->quorum_checks, read_grace_ns(node));
+    expire(node, &node->reads, sdb__node_read_grace_ns(node));
+    expire(node, &node->quorum_checks, sdb__node_read_grace_ns(node));
     expire(node, &node->changes, 0);
-    sdb__node_commits_expire(node, read_grace_ns(node));
+    sdb__node_commits_expire(node, sdb__node_read_grace_ns(node));
 }

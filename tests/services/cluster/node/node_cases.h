@@ -13,5 +13,6 @@ void add_request_cases(TCase *cases);
 void add_write_cases(TCase *cases);
 void add_member_cases(TCase *cases);
 void add_wait_cases(TCase *cases);
+void add_health_cases(TCase *cases);
 
 #endif

@@ -29,5 +29,6 @@ int main(void)
     add_part(suite, "writes", add_write_cases, true);
     add_part(suite, "members", add_member_cases, true);
     add_part(suite, "waits", add_wait_cases, true);
+    add_part(suite, "health", add_health_cases, true);
     return suite_run(suite);
 }
