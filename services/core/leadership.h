@@ -40,6 +40,16 @@ bool sdb__server_is_joining(const sdb_server *server);
 /* False if even a stale read needs a barrier: the server is joining, or has lost its lease. */
 bool sdb__server_allows_stale_reads(const sdb_server *server);
 
+/*
+ * NULL, unless this server has not been able to follow its cluster, primary or archive for some
+ * seconds, so that a client which waits for changes may miss them. The reason is one of
+ * readiness.h, or STALE_DISCONNECTED. A change from NULL is passed to service.stale.
+ */
+const char *sdb__server_staleness(const sdb_server *server);
+
+#define STALE_DISCONNECTED "disconnected"
+enum { STALE_REPLICA_MS = 5000 }; /* the lag at which a replica is stale */
+
 /* Any thread. Fails with SDB_READONLY and a message that says why this server does not write. */
 sdb_status sdb__server_refuse_write(const sdb_server *server);
 
@@ -88,6 +98,8 @@ struct replicator {
     /* With local commits: see sdb__server_position and sdb__server_count_copies. */
     uint64_t (*position)(void *context);
     size_t (*count_copies)(void *context, uint64_t position);
+    /* See sdb__server_staleness. It is called a few times a second. */
+    const char *(*staleness)(void *context);
 };
 
 /*

@@ -155,7 +155,9 @@ static void after_quorum_check(void *check, sdb_status status)
     struct api_request *request = ((struct quorum_check *)check)->request;
 
     sdb__mem_free(request->server->allocator, check);
-    reply_with_readiness(request, status == SDB_OK ? NULL : UNREADY_NO_QUORUM);
+    const char *reason = find_unready_reason(request->server);
+
+    reply_with_readiness(request, reason || status == SDB_OK ? reason : UNREADY_NO_QUORUM);
 }
 
 static void start_quorum_check(struct api_request *request)
@@ -194,18 +196,31 @@ static void after_disk_probe(void *context)
     sdb__waits_complete(wait_list_take(&readiness->waits), SDB_OK, NULL);
 }
 
+/* Returns false if a probe is due and cannot start. */
+static bool start_disk_probe(sdb_server *server)
+{
+    struct readiness *readiness = &server->parts->readiness;
+
+    if (readiness->is_probing || sdb__loop_now_ns(server->loop) < readiness->next_probe_ns)
+        return true;
+    readiness->is_probing = sdb__job_spawn(server, probe_disk, after_disk_probe, server) == SDB_OK;
+    return readiness->is_probing;
+}
+
+const char *sdb__readiness_reason(sdb_server *server)
+{
+    if (!server->is_draining) (void)start_disk_probe(server); /* the next call tries again */
+    return find_unready_reason(server);
+}
+
 void sdb__readiness_handle(struct api_request *request)
 {
     sdb_server *server = request->server;
     struct readiness *readiness = &server->parts->readiness;
 
-    if (!readiness->is_probing && sdb__loop_now_ns(server->loop) >= readiness->next_probe_ns) {
-        readiness->is_probing =
-            sdb__job_spawn(server, probe_disk, after_disk_probe, server) == SDB_OK;
-        if (!readiness->is_probing) {
-            sdb__api_fail(request, SDB_NOMEM);
-            return;
-        }
+    if (!start_disk_probe(server)) {
+        sdb__api_fail(request, SDB_NOMEM);
+        return;
     }
     request->wait = (struct durable_wait){.done = check_readiness, .context = request};
     /* If the probe may have to wait for a worker, the previous one counts. */

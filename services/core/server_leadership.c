@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* server_leadership.c: connects the services to the replicator, and tells them who leads. */
+/*
+ * server_leadership.c: connects the services to the replicator, and tells them who leads and when
+ * the data is stale.
+ */
 #include <assert.h>
 #include <stdio.h>
 
@@ -9,7 +12,7 @@
 #include "services/cluster/node/node.h"
 #include "services/core/server_parts.h"
 
-enum { BARRIER_MESSAGE_BYTES = 512 };
+enum { BARRIER_MESSAGE_BYTES = 512, STALENESS_CHECK_MS = 200 };
 
 bool sdb__server_is_leader(const sdb_server *server)
 {
@@ -147,6 +150,26 @@ void sdb__server_set_leader(sdb_server *server, bool is_leader)
     sdb__loop_defer(server->loop, &leadership->announce_task);
 }
 
+const char *sdb__server_staleness(const sdb_server *server)
+{
+    return server->parts->leadership.staleness;
+}
+
+static void check_staleness(void *context)
+{
+    const sdb_server *server = context;
+    struct server_parts *parts = server->parts;
+    struct leadership *leadership = &parts->leadership;
+    const bool was_stale = leadership->staleness != NULL;
+
+    if (server->is_draining) return;
+    sdb__timer_start(server->loop, &leadership->staleness_timer, STALENESS_CHECK_MS * NET_MS);
+    leadership->staleness = leadership->replicator->staleness(leadership->context);
+    for (size_t i = 0; leadership->staleness && !was_stale && i < parts->service_count; i++)
+        if (parts->services[i].service->stale)
+            parts->services[i].service->stale(parts->services[i].state);
+}
+
 void sdb__server_set_replicator(sdb_server *server, const struct replicator *replicator,
                                 void *context)
 {
@@ -158,6 +181,8 @@ void sdb__server_set_replicator(sdb_server *server, const struct replicator *rep
     leadership->context = context;
     if (replicator->has_quorum_commits) server->syncs_commits = false;
     else if (replicator->acknowledge) server->syncs_commits = true;
+    if (replicator->staleness)
+        sdb__timer_start(server->loop, &leadership->staleness_timer, STALENESS_CHECK_MS * NET_MS);
 }
 
 bool sdb__server_has_replicator(const sdb_server *server)
@@ -173,5 +198,6 @@ void sdb__leadership_init(sdb_server *server)
     leadership->replicator = &none;
     leadership->barrier_task = (struct net_task){.run = pass_barriers, .context = server};
     leadership->announce_task = (struct net_task){.run = announce, .context = server};
+    leadership->staleness_timer = (struct net_timer){.run = check_staleness, .context = server};
     sdb__server_set_leader(server, true);
 }

@@ -258,6 +258,7 @@ static void stop(sdb_server *server)
     if (parts->has_stopped || !server->loop) return;
     parts->has_stopped = server->is_draining = true;
     atomic_store(&parts->jobs.cancelled, true);
+    sdb__timer_stop(server->loop, &parts->leadership.staleness_timer);
     sdb__http_server_close(parts->router.http);
     sdb__http_server_close(parts->router.forwarded);
     parts->router.http = parts->router.forwarded = NULL;

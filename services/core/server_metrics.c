@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "services/core/reload.h"
+#include "services/core/readiness.h"
 #include "services/core/server_parts.h"
 
 /* Upper bounds of the latency histograms. */
@@ -165,6 +166,8 @@ void sdb__metrics_write_loop(sdb_server *server, struct text_writer *out)
                       sdb__loop_backend(server->loop));
     sdb__metric_write(out, METRIC_GAUGE, "sdb_uptime_seconds", "Time since the server started.",
                       (sdb_clock_ns() - parts->start_ns) / NET_SECOND);
+    sdb__metric_write(out, METRIC_GAUGE, "sdb_ready", "0 if /ready is known to fail.",
+                      sdb__readiness_reason(server) == NULL);
     sdb__metric_write(out, METRIC_GAUGE, "sdb_jobs", "Jobs that run or wait for a worker.",
                       parts->jobs.count);
     sdb__metric_write(out, METRIC_GAUGE, "sdb_workers", "Jobs that may run at once now.",

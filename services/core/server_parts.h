@@ -126,6 +126,8 @@ struct leadership {
     uint64_t epoch, announced_epoch; /* count the changes of `is_leader` */
     struct wait_list barriers;       /* that have nothing to wait for */
     struct net_task barrier_task, announce_task;
+    const char *staleness;
+    struct net_timer staleness_timer;
 };
 
 struct batcher {

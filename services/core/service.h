@@ -79,6 +79,8 @@ struct service {
      * starting with true. A server that runs alone gets that one in the first turn of the loop.
      */
     void (*leadership)(void *state, bool is_leader);
+    /* The data has become stale (sdb__server_staleness): clients that wait must be told. */
+    void (*stale)(void *state);
 
     /* Shutdown, step 1: stop listening and close idle connections. See sdb__server_hold. */
     void (*drain)(void *state);

@@ -56,6 +56,8 @@ bool sdb__registry_remove(struct discovery *discovery, const char *service, cons
 void sdb__watch_reply(struct api_request *request, const struct catalog_filter *filter,
                       uint64_t index, uint64_t wait_ms);
 void sdb__watches_init(struct discovery *discovery);
+/* service.stale: starts to answer the watches that are waiting. */
+void sdb__watches_answer(void *discovery);
 /* Starts to answer all watches, during a shutdown. */
 void sdb__watches_end(struct discovery *discovery);
 

@@ -80,4 +80,5 @@ static void stop_discovery(void *state)
 const struct service sdb__service_discovery = {
     .name = "discovery", .settings = settings, .routes = sdb__discovery_routes,
     .start = start_discovery, .metrics = write_metrics, .leadership = on_leadership,
+    .stale = sdb__watches_answer,
     .drain = stop_discovery, .stop = stop_discovery, .free = free_discovery};

@@ -299,6 +299,22 @@ void sdb__watches_init(struct discovery *discovery)
                                            .context = discovery};
 }
 
+/* The client's next request then fails, or reaches another node. */
+void sdb__watches_answer(void *state)
+{
+    const struct discovery *discovery = state;
+    sdb_table_walk walk = {0};
+    void *item;
+
+    while (sdb_table_next(discovery->watch_groups, &walk, NULL, &item)) {
+        struct list_link *watches = &((struct watch_group *)item)->watches;
+
+        for (struct list_link *link = watches->next; link != watches; link = link->next)
+            sdb__timer_start(discovery->server->loop,
+                             &CONTAINER_OF(link, struct watch, link)->timer, 0);
+    }
+}
+
 void sdb__watches_end(struct discovery *discovery)
 {
     sdb__timer_stop(discovery->server->loop, &discovery->watch_timer);

@@ -137,6 +137,17 @@ void sdb__forwarder_refresh(struct cluster *cluster);
 /* Fails all forwarded requests, and those that follow. */
 void sdb__forwarder_stop(struct cluster *cluster);
 
+/* cluster_health.c */
+
+/* node_options.problem, the check of readiness.h, and replicator.staleness. */
+unsigned sdb__cluster_problem(void *cluster);
+const char *sdb__cluster_why_unready(void *cluster);
+const char *sdb__cluster_staleness(void *cluster);
+/* The reason of /ready for any member's problem, or NULL for 0. */
+const char *sdb__cluster_problem_reason(unsigned problem);
+/* Explains this node's reason, if its problem is the cause; else NULL. It may have addresses. */
+const char *sdb__cluster_problem_message(struct cluster *cluster, const char *reason);
+
 /* cluster_release_probe.c */
 
 void sdb__release_probe_start(struct cluster *cluster);

@@ -7,6 +7,7 @@
 #include "engine/text/json_fields.h"
 #include "services/cluster/members/cluster.h"
 #include "services/core/format_json.h"
+#include "services/core/readiness.h"
 #include "services/core/sharded.h"
 
 enum { ID_TEXT = 17, MIN_ID_PREFIX = 4 };
@@ -35,10 +36,39 @@ static const char *role_of(const struct node_status *node, const struct node_mem
                                                                : NODE_LEARNER);
 }
 
+static const char *health_of(struct cluster *cluster, const struct node_member *member)
+{
+    const bool is_self = member->peer.id == sdb__node_status(cluster->node)->id;
+    const unsigned problem = is_self ? sdb__cluster_problem(cluster) : member->problem;
+
+    if (!member->is_reachable) return "unreachable";
+    if (member->is_receiving_snapshot) return "snapshot";
+    return problem ? sdb__cluster_problem_reason(problem) : "ok";
+}
+
+static void write_milliseconds(struct text_writer *out, const char *name, uint64_t value_ms)
+{
+    if (value_ms == UINT64_MAX) sdb__write_format(out, ",\"%s\":null", name);
+    else sdb__write_format(out, ",\"%s\":%" PRIu64, name, value_ms);
+}
+
+static void write_readiness(struct text_writer *out, struct cluster *cluster)
+{
+    const char *reason = sdb__readiness_reason(cluster->server);
+    const char *message = reason ? sdb__cluster_problem_message(cluster, reason) : NULL;
+
+    sdb__write_format(out, ",\"ready\":%s", reason ? "false" : "true");
+    if (reason) sdb__write_format(out, ",\"reason\":\"%s\"", reason);
+    if (!message) return;
+    write_text(out, ",\"message\":");
+    write_cstring(out, message);
+}
+
 /* The leader measures progress and contact, so they are unknown while there is none. */
-static void write_member(struct text_writer *out, const struct node_status *node,
+static void write_member(struct text_writer *out, struct cluster *cluster,
                          const struct node_member *member)
 {
+    const struct node_status *node = sdb__node_status(cluster->node);
     char address[NET_ADDRESS_TEXT_MAX];
 
     write_text(out, "\n{");
@@ -52,13 +82,10 @@ static void write_member(struct text_writer *out, const struct node_status *node
                         "\"silence_ms\":null}");
         return;
     }
-    sdb__write_format(out, ",\"health\":\"%s\",\"match_index\":%" PRIu64 ",\"lag\":%" PRIu64
-                      ",\"silence_ms\":", !member->is_reachable          ? "unreachable"
-                                          : member->is_receiving_snapshot ? "snapshot"
-                                                                          : "ok",
-                      member->match_index, member->lag);
-    if (member->silence_ms == UINT64_MAX) write_text(out, "null}");
-    else sdb__write_format(out, "%" PRIu64 "}", member->silence_ms);
+    sdb__write_format(out, ",\"health\":\"%s\",\"match_index\":%" PRIu64 ",\"lag\":%" PRIu64,
+                      health_of(cluster, member), member->match_index, member->lag);
+    write_milliseconds(out, "silence_ms", member->silence_ms);
+    write_text(out, "}");
 }
 
 static void get_status(struct api_request *request)
@@ -66,7 +93,7 @@ static void get_status(struct api_request *request)
     static const char *const states[] = {
         [NODE_JOINING] = "joining", [NODE_RUNNING] = "running", [NODE_REMOVED] = "removed",
         [NODE_FAILED] = "failed",   [NODE_STOPPED] = "stopped"};
-    const struct cluster *cluster = request->state;
+    struct cluster *cluster = request->state;
     const struct node_status *node = sdb__node_status(cluster->node);
     struct text_writer out = {.allocator = request->server->allocator};
     size_t count;
@@ -85,10 +112,12 @@ static void get_status(struct api_request *request)
                       node->commit_index, node->applied_index,
                       node->uses_pieces ? "true" : "false");
     write_format_version(&out, request->server->db);
+    write_readiness(&out, cluster);
+    write_milliseconds(&out, "age_ms", node->report_age_ms);
     write_text(&out, ",\"members\":[");
     for (size_t i = 0; i < count; i++) {
         if (i) write_text(&out, ",");
-        write_member(&out, node, &members[i]);
+        write_member(&out, cluster, &members[i]);
     }
     write_text(&out, "\n]}");
     sdb__api_reply(request, 200, &out);
@@ -125,6 +154,8 @@ void sdb__cluster_write_metrics(void *cluster, struct text_writer *out)
         {"sdb_cluster_applied_index", "The last applied entry.", node->applied_index},
         {"sdb_cluster_log_bytes", "The size of the Raft log.", node->log_bytes},
         {"sdb_cluster_leader_changes_total", "New leaders seen.", node->leader_changes},
+        {"sdb_cluster_commit_stalls_total", "Times that this node could not commit and stepped "
+         "down.", node->commit_stalls},
         {"sdb_cluster_proposals_total", "Entries proposed.", node->proposals},
         {"sdb_cluster_log_syncs_total", "Syncs of the Raft log.", node->log_syncs},
         {"sdb_cluster_read_rounds_total", "Rounds of read barriers.", node->read_rounds},
@@ -260,6 +291,7 @@ static const char status_schema[] = OBJECT(
     TEXT("cluster") "," TEXT("id") "," TEXT("leader") "," TEXT("state") "," TEXT("role") ","
     NUMBER("term") "," NUMBER("commit_index") "," NUMBER("applied_index") ","
     "\"interleaves\":{\"type\":\"boolean\"}," TEXT("format") "," TEXT("format_limited_by") ","
+    "\"ready\":{\"type\":\"boolean\"}," TEXT("reason") "," TEXT("message") "," NUMBER("age_ms") ","
     "\"members\":{\"type\":\"array\",\"items\":" OBJECT(
         TEXT("id") "," TEXT("role") "," TEXT("address") "," TEXT("url") "," TEXT("health") ","
         NUMBER("match_index") "," NUMBER("lag") "," NUMBER("silence_ms") "," TEXT("format")) "}");

@@ -56,18 +56,6 @@ static void on_log_synced(void *context, uint64_t duration_ns)
     sdb__metrics_observe_latency(&cluster->server->parts->syncer.latency, duration_ns);
 }
 
-static const char *why_member_is_unready(void *context)
-{
-    const struct cluster *cluster = context;
-    const struct node_status *node = sdb__node_status(cluster->node);
-    const struct node_member *self = sdb__node_member(cluster->node, node->id);
-
-    if (node->state > NODE_RUNNING) return UNREADY_BROKEN;
-    if (node->state == NODE_JOINING || !self || !(self->is_voter || self->is_permanent_learner))
-        return UNREADY_JOINING;
-    return node->leader ? NULL : UNREADY_NO_QUORUM;
-}
-
 /* ---- the replicator ----------------------------------------------------------------------- */
 
 struct barrier_round {
@@ -165,7 +153,8 @@ static sdb_status open_member(struct cluster *cluster)
     sdb_server *server = cluster->server;
     struct node_options options = {.db = server->db, .loop = server->loop,
                                    .allocator = server->allocator, .changed = on_changed,
-                                   .log = on_log, .synced = on_log_synced, .context = cluster};
+                                   .log = on_log, .synced = on_log_synced,
+                                   .problem = sdb__cluster_problem, .context = cluster};
     sdb_archive_status archive = {.size = sizeof archive};
 
     if (sdb__setting_number(server, "durability"))
@@ -181,7 +170,8 @@ static sdb_status start(sdb_server *server, void **out_state)
 {
     static const struct replicator replicator = {
         .barrier = barrier, .has_quorum_commits = true,
-        .forward = sdb__forward_request, .call = sdb__forward_call};
+        .forward = sdb__forward_request, .call = sdb__forward_call,
+        .staleness = sdb__cluster_staleness};
     struct cluster *cluster = sdb__mem_zalloc(server->allocator, 1, sizeof *cluster);
     sdb_status status;
 
@@ -206,7 +196,7 @@ static sdb_status start(sdb_server *server, void **out_state)
     sdb__server_set_leader(server, false);
     sdb__server_listening(server, "cluster", &sdb__peer_self(cluster->peers)->address);
     sdb__forwarder_init(cluster);
-    sdb__readiness_add(server, why_member_is_unready, cluster);
+    sdb__readiness_add(server, sdb__cluster_why_unready, cluster);
     *out_state = cluster;
     return SDB_OK;
 }

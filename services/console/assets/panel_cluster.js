@@ -4,6 +4,7 @@ import {getJson} from "./api.js";
 import {element, errorLine, table} from "./dom.js";
 
 const POLL_MS = 1000;
+const UNALARMING = ["ok", "snapshot", "unknown"];
 const HEADINGS = ["Member", "Role", "Health", "Lag (entries)", "Last contact", "Cluster address",
   "URL"];
 
@@ -13,14 +14,16 @@ function row(member, status) {
     element("td", {className: "number"}, value === null ? "?" : `${value}${unit}`);
   return [text(member.id === status.id ? `${member.id} (this node)` : member.id),
     text(member.id === status.leader ? element("strong", {}, member.role) : member.role),
-    element("td", {className: member.health === "unreachable" ? "error" : ""}, member.health),
+    element("td", {className: UNALARMING.includes(member.health) ? "" : "error"}, member.health),
     number(member.lag), number(member.silence_ms, " ms"), text(member.address), text(member.url)];
 }
 
 function summarize(status) {
   if (status.state === "joining") return "This node is joining the cluster.";
-  return `Cluster ${status.cluster}, term ${status.term}, commit index ${status.commit_index}. ` +
-    (status.leader ? "" : "This node knows no leader: writes and linearizable reads wait.");
+  const text = `Cluster ${status.cluster}, term ${status.term}, ` +
+    `commit index ${status.commit_index}. `;
+  if (!status.leader) return `${text}This node knows no leader: writes and linearizable reads wait.`;
+  return status.ready ? text : `${text}This node is not ready: ${status.message ?? status.reason}.`;
 }
 
 /** Returns a panel's refresh function, which calls `load` every second while it is shown. */

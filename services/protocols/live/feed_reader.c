@@ -354,6 +354,21 @@ void sdb__feed_read(struct feed_reader *reader, bool reports_position)
     end_message(reader);
 }
 
+/* A client may take the position from any message, so the notices repeat it. */
+void sdb__feed_note_staleness(struct feed_reader *reader, const char *staleness)
+{
+    if (!reader->is_subscribed || reader->has_failed || reader->is_stale == (staleness != NULL) ||
+        (!staleness && reader->is_behind))
+        return;
+    reader->is_stale = staleness != NULL;
+    if (staleness)
+        sdb__write_format(&reader->out, "{\"type\":\"stale\",\"reason\":\"%s\"", staleness);
+    else
+        write_text(&reader->out, "{\"type\":\"current\"");
+    write_position(reader, reader->reported_position);
+    end_message(reader);
+}
+
 void sdb__feed_reader_done(struct feed_reader *reader)
 {
     sdb_changes_close(reader->preview);

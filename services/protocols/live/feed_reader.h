@@ -32,6 +32,7 @@ struct feed_reader {
     uint64_t seek_deadline_ns; /* until which this node may catch up with `from`; 0: not set */
     uint64_t position, reported_position;
     bool is_in_commit;      /* a message of the current commit has been begun */
+    bool is_stale;          /* as the client was last told */
 };
 
 /*
@@ -40,6 +41,11 @@ struct feed_reader {
  * the disk, so it is for a worker thread.
  */
 void sdb__feed_read(struct feed_reader *reader, bool reports_position);
+/*
+ * After a read: appends a notice if the server has become stale, or if it no longer is and the feed
+ * has caught up. `staleness` is the result of sdb__server_staleness.
+ */
+void sdb__feed_note_staleness(struct feed_reader *reader, const char *staleness);
 void sdb__feed_reader_done(struct feed_reader *reader);
 
 #endif

@@ -32,6 +32,7 @@ struct feeds {
     struct job job;
     struct net_timer timer;
     bool is_running, is_stopped;
+    const char *staleness; /* of the server, when the job began */
 
     /* The job owns these while it runs. */
     struct feed *batch;

@@ -14,6 +14,7 @@
 #include <sdb/replication.h>
 
 #include "engine/legacy/behaviors.h"
+#include "services/core/leadership.h"
 #include "services/core/log.h"
 #include "services/core/settings.h"
 #include "services/protocols/live/feed_reader.h"
@@ -194,6 +195,7 @@ static void finish_batch(void *context)
             free_feed(service->server, feed);
             continue;
         }
+        sdb__feed_note_staleness(&feed->reader, feeds->staleness);
         sdb__feed_flush(client);
         if (feeds->is_last && client->feed && !feed->reader.is_behind &&
             !feed->reader.out.buffer.size)
@@ -209,6 +211,7 @@ static void start_batch(void *context)
     uint64_t now_ns = sdb__loop_now_ns(service->server->loop);
 
     feeds->is_last = service->server->is_draining;
+    feeds->staleness = sdb__server_staleness(service->server);
     feeds->wants_anchor = feeds->count > 0 || shares_positions(service);
     if (!feeds->wants_anchor && !feeds->anchors[0] && !feeds->anchors[1]) {
         schedule(service, feeds->resume_ns); /* replication may start later */

@@ -175,11 +175,25 @@ static size_t count_confirming_replicas(void *service, uint64_t sequence)
     return count;
 }
 
+static const char *why_replica_is_stale(void *service)
+{
+    const struct replica_service *s = service;
+    sdb_replica_status status = {.size = sizeof status};
+
+    if (s->role == SERVER_FENCED) return UNREADY_FENCED;
+    if (s->role != SERVER_REPLICA) return NULL;
+    sdb_replica_stat(s->replica, &status);
+    if (status.lag_ms < STALE_REPLICA_MS) return NULL;
+    return status.state == SDB_REPLICA_CONNECTING || status.contact_ms >= STALE_REPLICA_MS
+               ? STALE_DISCONNECTED : UNREADY_LAGGING;
+}
+
 sdb_status sdb__replica_service_adopt(struct replica_service *s, sdb_replication *replication)
 {
     static const struct replicator replicator = {
         .acknowledge = sdb__confirm_wait, .forward = hold_or_refuse, .refusal = refusal,
-        .position = newest_sequence, .count_copies = count_confirming_replicas};
+        .position = newest_sequence, .count_copies = count_confirming_replicas,
+        .staleness = why_replica_is_stale};
 
     s->replication = replication;
     if (s->server->is_draining) return FAIL(SDB_BUSY, "the server is shutting down");

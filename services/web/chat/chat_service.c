@@ -132,6 +132,11 @@ static void on_leadership(void *state, bool is_leader)
         sdb__chat_close_sockets(chat, WS_TRY_AGAIN_LATER, "the leader has changed; sync again");
 }
 
+static void on_stale(void *chat)
+{
+    sdb__chat_close_sockets(chat, WS_TRY_AGAIN_LATER, "this node is cut off; sync again");
+}
+
 static void drain(void *state)
 {
     sdb__chat_close_sockets(state, WS_GOING_AWAY, "the server is shutting down");
@@ -152,4 +157,4 @@ const struct service sdb__service_chat = {
     .name = "chat", .settings = settings, .routes = sdb__chat_routes, .is_enabled = is_enabled,
     .start = start, .metrics = write_metrics, .stored_metrics = write_stored_metrics,
     .leadership = on_leadership, .drain = drain, .stop = stop, .free = free_service,
-    .parser = &sdb__parser_image};
+    .stale = on_stale, .parser = &sdb__parser_image};

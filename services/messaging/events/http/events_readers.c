@@ -12,20 +12,24 @@
 #include "engine/net/url.h"
 #include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
+#include "services/core/leadership.h"
 #include "services/messaging/events/http/events_service.h"
 
 #define EVENT_STREAM "text/event-stream"
 
 enum { MAX_WAIT_MS = 300000, HEARTBEAT_MS = 15000, HEARTBEAT_RETRY_MS = 50, MAX_SKIPPED = 100000 };
+enum { STALE_HEARTBEAT_MS = 1000 };
 
 struct http_reader {
     struct list_link link; /* in service->waiting; otherwise a page or a check is in progress */
+    struct list_link member; /* in service->timed, if it has a timer */
     struct http_reader *next_checked;
     struct api_request *request;
     struct events_service *service;
     struct job job;
     struct net_timer timer; /* the end of a long poll, or the next heartbeat */
     bool is_sse, has_begun, is_blocked, must_end, is_revoked;
+    bool wants_notices, is_stale; /* the second: as the client was last told */
 
     /* The worker and the check use these. */
     sdb_event_query query;
@@ -144,6 +148,7 @@ static void finish(struct http_reader *reader, sdb_status status)
 
     if (reader->is_revoked) status = FAIL(SDB_DENIED, "the token was revoked");
     link_remove(&reader->link);
+    link_remove(&reader->member);
     sdb__timer_stop(server->loop, &reader->timer);
     metric_add(&reader->service->readers, -1);
     request->revoked = NULL;
@@ -214,6 +219,24 @@ static void after_page(void *context)
     }
 }
 
+/* A client that has not asked for notices may take any data for an event, so it gets comments. */
+static void send_heartbeat(struct http_reader *reader)
+{
+    const char *reason = sdb__server_staleness(reader->service->server);
+    char text[96];
+
+    if (reader->wants_notices && reason && !reader->is_stale)
+        (void)snprintf(text, sizeof text, "event: stale\ndata: {\"reason\":\"%s\"}\n\n", reason);
+    else if (reader->wants_notices && !reason && reader->is_stale)
+        (void)snprintf(text, sizeof text, "event: current\ndata: {}\n\n");
+    else if (reason)
+        (void)snprintf(text, sizeof text, ": stale %s\n\n", reason);
+    else
+        (void)snprintf(text, sizeof text, reader->is_stale ? ": current\n\n" : ":\n\n");
+    reader->is_stale = reason != NULL;
+    reader->is_blocked = !sdb__http_write(reader->request->http, text, strlen(text));
+}
+
 static void on_timer(void *context)
 {
     struct http_reader *reader = context;
@@ -223,10 +246,11 @@ static void on_timer(void *context)
         end_soon(reader);
         return;
     }
-    if (is_waiting && !reader->is_blocked)
-        reader->is_blocked = !sdb__http_write(reader->request->http, ":\n\n", 3);
+    if (is_waiting && !reader->is_blocked) send_heartbeat(reader);
     sdb__timer_start(reader->service->server->loop, &reader->timer,
-                     (is_waiting ? HEARTBEAT_MS : HEARTBEAT_RETRY_MS) * NET_MS);
+                     (!is_waiting        ? HEARTBEAT_RETRY_MS
+                      : reader->is_stale ? STALE_HEARTBEAT_MS
+                                         : HEARTBEAT_MS) * NET_MS);
 }
 
 static void on_http_event(struct http_request *http, enum http_event event)
@@ -266,6 +290,7 @@ static sdb_status parse_request(struct http_reader *reader, uint64_t *out_wait_m
     TRY(sdb__api_query_number(request, "wait_ms", 0, MAX_WAIT_MS, out_wait_ms));
     TRY(sdb__api_query_flag(request, "backward", &is_backward));
     TRY(sdb__api_query_flag(request, "snapshot", &from_snapshot));
+    TRY(sdb__api_query_flag(request, "notices", &reader->wants_notices));
     status = sdb__url_query_get(request->http->query, "type", reader->type, sizeof reader->type,
                                 &size);
     if (status != SDB_NOTFOUND)
@@ -304,6 +329,7 @@ void sdb__events_handle_read(struct api_request *request)
         .limit = is_sse ? EVENTS_MAX_PAGE : EVENTS_DEFAULT_PAGE,
         .out.allocator = server->allocator};
     link_init(&reader->link);
+    link_init(&reader->member);
     metric_add(&reader->service->readers, 1);
     status = parse_request(reader, &wait_ms);
     if (status == SDB_OK) status = sdb__job_submit(server, &reader->job);
@@ -312,7 +338,11 @@ void sdb__events_handle_read(struct api_request *request)
         return;
     }
     reader->must_end = !wait_ms || request->http->is_head;
-    if (wait_ms) sdb__timer_start(server->loop, &reader->timer, wait_ms * NET_MS);
+    if (is_sse && sdb__server_staleness(server)) wait_ms = HEARTBEAT_RETRY_MS;
+    if (wait_ms) {
+        link_append(&reader->service->timed, &reader->member);
+        sdb__timer_start(server->loop, &reader->timer, wait_ms * NET_MS);
+    }
     request->user = reader;
     request->revoked = on_revoked;
     sdb__http_watch(request->http, on_http_event);
@@ -352,6 +382,15 @@ void sdb__events_resume_readers(struct http_reader *first)
         else if (reader->has_more) read_next_page(reader);
         else link_append(&reader->service->waiting, &reader->link);
     }
+}
+
+void sdb__events_report_staleness(void *state)
+{
+    struct events_service *service = state;
+
+    for (struct list_link *link = service->timed.next; link != &service->timed; link = link->next)
+        sdb__timer_start(service->server->loop,
+                         &CONTAINER_OF(link, struct http_reader, member)->timer, 0);
 }
 
 void sdb__events_end_readers(struct events_service *service)

@@ -316,6 +316,7 @@ static const struct route_parameter read_parameters[] = {
     {"backward", "boolean", "Newest first"},
     {"limit", "integer", "At most this many events, up to 1000; the default is 100"},
     {"wait_ms", "integer", "If there is no event yet, wait this long, up to 300000"},
+    {"notices", "boolean", "A subscription gets the events \"stale\" and \"current\""},
     {NULL, NULL, NULL}};
 
 static const struct route_parameter list_parameters[] = {

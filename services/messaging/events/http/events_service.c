@@ -201,6 +201,7 @@ static sdb_status start_service(sdb_server *server, void **out_state)
         server, .poller = {server, prepare_look, look_at_log, after_look, .context = service},
         .step = {.run = run_step, .done = after_step, .context = service}};
     link_init(&service->waiting);
+    link_init(&service->timed);
     (void)pthread_mutex_init(&service->inline_lock, NULL);
     sdb__metric_register(server, &service->readers, METRIC_GAUGE, "sdb_events_readers",
                          "Subscriptions, long polls and reads in progress.");
@@ -216,4 +217,4 @@ static sdb_status start_service(sdb_server *server, void **out_state)
 const struct service sdb__service_events = {
     .name = "events", .routes = sdb__events_routes, .accepts_fences = true, .start = start_service,
     .stored_metrics = write_metrics, .leadership = set_leader, .drain = drain_service,
-    .stop = drain_service, .free = free_service};
+    .stale = sdb__events_report_staleness, .stop = drain_service, .free = free_service};

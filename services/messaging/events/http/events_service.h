@@ -22,6 +22,7 @@ struct events_service {
     uint64_t head;        /* of the log, as its read has found it */
 
     struct list_link waiting;    /* readers that wait for an event or for their client */
+    struct list_link timed;      /* all long polls and subscriptions */
     uint64_t seen_head;          /* up to here, they have been checked, or `must_check` is set */
     bool must_check;             /* the poller's next round takes them */
     struct http_reader *checked; /* the chain of those that its current round has taken */
@@ -72,5 +73,7 @@ sdb_status sdb__events_check_readers(struct http_reader *first, const struct eve
 /* Resumes those, and lets the others wait again. */
 void sdb__events_resume_readers(struct http_reader *first);
 void sdb__events_end_readers(struct events_service *service);
+/* service.stale: ends the long polls, and sends each subscription a notice. */
+void sdb__events_report_staleness(void *service);
 
 #endif

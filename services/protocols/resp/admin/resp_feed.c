@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "index/model/model.h"
+#include "services/core/leadership.h"
 #include "services/kinds/redis_format.h"
 #include "services/protocols/resp/resp_stream.h"
 
@@ -28,7 +29,7 @@ struct resp_feed {
     void *context;
     struct net_timer timer;
     struct buffer waiters; /* pointers to connections */
-    bool is_open, has_gap, is_closed, has_more, is_delayed;
+    bool is_open, has_gap, is_closed, has_more, is_delayed, is_stale;
     bool is_holding; /* the next poll only reports the collected changes */
     bool is_busy; /* the read is running, or its result is being reported */
 
@@ -162,8 +163,13 @@ void sdb__resp_feed_close(struct resp_feed *feed)
     if (!feed->is_busy) start_feed_read(feed, close_feed_stream, free_feed);
 }
 
+/* A stale server cannot report changes in time, so its clients must not keep any key. */
 static void report_feed_changes(struct resp_feed *feed)
 {
+    const bool is_stale = sdb__server_staleness(feed->server) != NULL;
+
+    feed->changes_all |= is_stale && !feed->is_stale;
+    feed->is_stale = is_stale;
     for (size_t at = 0; at < feed->keys.size;)
         feed->handler->changed(feed->context, resp_next_change(&feed->keys, &at));
     if (feed->changes_all) feed->handler->changed(feed->context, (struct resp_change){.space = ""});

@@ -127,9 +127,19 @@ static const char *why_archive_is_unready(void *server)
     return role == SDB_ARCHIVE_STARTING ? UNREADY_JOINING : NULL;
 }
 
+/* A replica is always behind by its interval of polling, so only a failure counts. */
+static const char *why_archive_replica_is_stale(void *context)
+{
+    const sdb_archive_status status = status_of(((struct archive_service *)context)->server);
+
+    return status.role == SDB_ARCHIVE_REPLICA && *status.error && status.lag_ms >= STALE_REPLICA_MS
+               ? STALE_DISCONNECTED : NULL;
+}
+
 static sdb_status start(sdb_server *server, void **out_state)
 {
-    static const struct replicator replicator = {.refusal = refusal};
+    static const struct replicator replicator = {.refusal = refusal,
+                                                 .staleness = why_archive_replica_is_stale};
     const sdb_archive_role role = status_of(server).role;
     struct archive_service *service;
 

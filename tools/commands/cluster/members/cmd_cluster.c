@@ -17,7 +17,8 @@ struct contact {
     sdb_client *client;
     sdb_slice status;
     char id[ID_TEXT], leader[ID_TEXT], cluster[ID_TEXT], state[16], format[16];
-    int64_t term;
+    char reason[32], message[512]; /* why it is not ready; "" if it is, or does not say */
+    int64_t term, age_ms;          /* -1: the leader's own view, or no age is known */
 };
 
 static int read_summary(void *context, sdb_stmt *row)
@@ -30,6 +31,9 @@ static int read_summary(void *context, sdb_stmt *row)
     remote_copy_column(contact->state, sizeof contact->state, row, 3);
     contact->term = sdb_stmt_int(row, 4);
     remote_copy_column(contact->format, sizeof contact->format, row, 5);
+    remote_copy_column(contact->reason, sizeof contact->reason, row, 6);
+    remote_copy_column(contact->message, sizeof contact->message, row, 7);
+    contact->age_ms = sdb_stmt_int(row, 8);
     return 0;
 }
 
@@ -66,7 +70,9 @@ static int open_contact(struct tool *tool, const struct args *args, struct conta
     if (status == SDB_OK)
         status = remote_query_reply(out_contact->status,
                                     "SELECT ?1 ->> 'id', ?1 ->> 'leader', ?1 ->> 'cluster', "
-                                    "?1 ->> 'state', ?1 ->> 'term', ?1 ->> 'format'",
+                                    "?1 ->> 'state', ?1 ->> 'term', ?1 ->> 'format', "
+                                    "?1 ->> 'reason', ?1 ->> 'message', iif(?1 ->> 'role' = "
+                                    "'leader', -1, ifnull(?1 ->> 'age_ms', -1))",
                                     read_summary, out_contact);
     return status == SDB_OK ? STATUS_DONE : finish(tool, out_contact, status);
 }
@@ -100,6 +106,8 @@ static sdb_status print_members(const struct contact *contact, bool has_format)
     (void)printf(", term %lld", (long long)contact->term);
     print_text(", as seen by ", contact->id);
     if (has_format && *contact->format) print_text(", format ", contact->format);
+    if (has_format && contact->age_ms >= 0)
+        (void)printf(", %lld ms old", (long long)contact->age_ms);
     (void)putchar('\n');
     render_begin(&render, RENDER_TABLE, columns, MEMBER_COLUMNS - !has_format, NULL, stdout);
     status = remote_query_reply(contact->status,
@@ -134,8 +142,14 @@ int cmd_cluster_status(struct tool *tool, const struct args *args)
                       ? remote_query_reply(contact.status, "SELECT json(?)", cluster_print_json,
                                            NULL)
                       : print_members(&contact, has_format));
-    if (done || *contact.leader) return done;
+    if (done) return done;
     tool_flush_output();
+    if (*contact.leader) {
+        if (*contact.reason)
+            tool_note("this node is not ready (%s)%s%s", contact.reason,
+                      *contact.message ? ": " : "", contact.message);
+        return STATUS_DONE;
+    }
     if (strcmp(contact.state, "joining") == 0) return tool_fail(tool, "this node is still joining");
     return tool_fail(tool, "this node knows no leader: an election is running, or it cannot reach "
                            "a majority");
