@@ -230,7 +230,8 @@ static sdb_status set_up(sdb_server *server, struct sql_connection *connection)
                                  "PRAGMA loading_dump = OFF; PRAGMA query_only = OFF"));
     TRY(sdb_sql_set_limit(connection->sql, SDB_LIMIT_ATTACHED, 0));
     TRY(sdb_sql_set_limit(connection->sql, SDB_LIMIT_VALUE_BYTES, sql_options.memory_bytes));
-    connection->guard = (struct use_guard){.authorize = authorize, .context = connection};
+    connection->guard = (struct use_guard){
+        .authorize = authorize, .withhold = sdb__sql_scope_withhold, .context = connection};
     sdb__use_guard_install(connection->sql, &connection->guard);
     sdb_sql_on_commit(connection->sql, veto_commit, connection);
     return SDB_OK;

@@ -10,5 +10,7 @@ const char *sdb__sql_scope_check_action(const struct sql_connection *connection,
                                         const sdb_access *access);
 /* For use_guard.check. The context is the sql_connection. */
 sdb_status sdb__sql_scope_check_use(void *context, const struct sql_use *use);
+/* For use_guard.withhold. */
+const char *sdb__sql_scope_withhold(void *context, const char *text);
 
 #endif

@@ -20,6 +20,7 @@
 #include "index/model/model.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/nested.h"
+#include "sql-lite-frontend/exec/use_guard.h"
 #include "sql-lite-frontend/dml/matview_index.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/plan/plan_from.h"
@@ -47,6 +48,7 @@ struct followed_view {
     bool *reads;          /* by column of the table */
     unsigned occurrences; /* of the table in FROM */
     bool is_unaffected;   /* by the update in progress */
+    bool is_hidden;       /* the connection may not read it, or one of its tables */
 };
 
 struct matviews {
@@ -146,33 +148,65 @@ static sdb_status plan_delta(const struct writer *w, struct planner *planner,
     return planner->p->status;
 }
 
+static bool is_view_hidden(const struct sdb_sql *sql, const struct followed_view *v)
+{
+    for (const struct source *s = v->query.input->from.first; s; s = s->next)
+        if (!sdb__use_may_read(sql, s->table)) return true;
+    return !sdb__use_may_read(sql, v->view);
+}
+
+/* Plans or changes one view. Its errors name the view, and are withheld if that is hidden. */
+static sdb_status work_on_view(struct writer *w, struct followed_view *v,
+                               sdb_status (*work)(struct writer *w, struct followed_view *v))
+{
+    struct sdb_sql *sql = w->planner->run->sql;
+
+    if (!v->is_hidden) return matview_named(work(w, v), v->view);
+    const struct table *outer = sdb__hidden_work_begin(sql, v->view, true);
+
+    return sdb__hidden_work_end(sql, outer, matview_named(work(w, v), v->view));
+}
+
+static sdb_status plan_deltas(struct writer *w, struct followed_view *v)
+{
+    struct planner *planner = w->planner;
+    struct group *group;
+
+    TRY(sdb__matview_indexer_plan(planner, v->view, &v->query, NULL, v->indexer));
+    for (const struct source *s = v->query.input->from.first; s; s = s->next) {
+        if (s->table != w->table) continue;
+        v->occurrences++;
+        sdb__writer_note_reads(w, s);
+        for (unsigned i = 0; i < w->table->column_count; i++) v->reads[i] |= s->columns[i].used;
+    }
+    assert(v->occurrences && v->occurrences <= MATVIEW_SELF_JOINS_MAX);
+    group = sdb__group_begin(planner, "MAINTAIN VIEW ", v->view->name);
+    if (group) group->is_hidden = v->is_hidden;
+    for (unsigned subset = 1; subset < 1U << v->occurrences; subset++)
+        TRY(plan_delta(w, planner, v, subset));
+    sdb__group_end(planner, group);
+    return SDB_OK;
+}
+
 static sdb_status follow_view(struct writer *w, const struct table *view)
 {
     struct planner *planner = w->planner;
     struct followed_view *v = sdb__plan_alloc(planner, 1, sizeof *v);
     bool *reads = sdb__plan_alloc(planner, w->table->column_count, sizeof *reads);
     struct matview_indexer *indexer = sdb__plan_alloc(planner, 1, sizeof *indexer);
-    struct group *group;
+    sdb_status status = planner->p->status;
 
-    TRY(planner->p->status);
-    if (!w->views) TRY(allocate_views(w));
-    *v = (struct followed_view){.next = w->views->first, .view = view, .indexer = indexer,
-                                .reads = reads};
-    TRY(sdb__matview_query(planner->p->arena, planner->schema, view, NULL, planner->next_source,
-                           &v->query));
-    planner->next_source = v->query.next_source;
-    TRY(sdb__matview_indexer_plan(planner, view, &v->query, NULL, indexer));
-    for (const struct source *s = v->query.input->from.first; s; s = s->next) {
-        if (s->table != w->table) continue;
-        v->occurrences++;
-        sdb__writer_note_reads(w, s);
-        for (unsigned i = 0; i < w->table->column_count; i++) reads[i] |= s->columns[i].used;
+    if (status == SDB_OK && !w->views) status = allocate_views(w);
+    if (status == SDB_OK) {
+        *v = (struct followed_view){.next = w->views->first, .view = view, .indexer = indexer,
+                                    .reads = reads};
+        status = sdb__matview_query(planner->p->arena, planner->schema, view, NULL,
+                                    planner->next_source, &v->query);
     }
-    assert(v->occurrences && v->occurrences <= MATVIEW_SELF_JOINS_MAX);
-    group = sdb__group_begin(planner, "MAINTAIN VIEW ", view->name);
-    for (unsigned subset = 1; subset < 1U << v->occurrences; subset++)
-        TRY(plan_delta(w, planner, v, subset));
-    sdb__group_end(planner, group);
+    if (status != SDB_OK) return matview_named(status, view);
+    planner->next_source = v->query.next_source;
+    v->is_hidden = is_view_hidden(planner->run->sql, v);
+    TRY(work_on_view(w, v, plan_deltas));
     w->views->first = v;
     return SDB_OK;
 }
@@ -202,7 +236,7 @@ sdb_status sdb__matviews_plan(struct writer *w)
     planner->run->exact_like = false;
     do {
         status = sdb__matviews_next(planner->schema, w->table, &position, &view);
-        if (status == SDB_OK && !view->is_stale) status = matview_named(follow_view(w, view), view);
+        if (status == SDB_OK && !view->is_stale) status = follow_view(w, view);
     } while (status == SDB_OK);
     planner->run->exact_like = exact_like;
     planner->runs = runs;
@@ -277,7 +311,12 @@ static sdb_status remove_skipping_failures(struct writer *w, const struct follow
     return run_deltas(w, &tolerant, -1);
 }
 
-static sdb_status remove_from_view(struct writer *w, const struct followed_view *v)
+static sdb_status add_to_view(struct writer *w, struct followed_view *v)
+{
+    return run_deltas(w, v, 1);
+}
+
+static sdb_status remove_from_view(struct writer *w, struct followed_view *v)
 {
     sdb_status status = v->query.join_may_fail ? run_deltas(w, v, 0) : SDB_OK;
     const uint32_t *own_limits;
@@ -334,8 +373,7 @@ sdb_status sdb__matviews_remove(struct writer *w, sdb_slice key, bool is_update)
     }
     for (struct followed_view *v = m->first; v; v = v->next) {
         v->is_unaffected = found == SDB_OK && is_update && !update_affects(w, v);
-        if (found == SDB_OK && !v->is_unaffected)
-            TRY(matview_named(remove_from_view(w, v), v->view));
+        if (found == SDB_OK && !v->is_unaffected) TRY(work_on_view(w, v, remove_from_view));
     }
     return SDB_OK;
 }
@@ -343,8 +381,8 @@ sdb_status sdb__matviews_remove(struct writer *w, sdb_slice key, bool is_update)
 sdb_status sdb__matviews_add(struct writer *w, bool is_update)
 {
     TRY(decode_changed_row(w, matview_slice(&w->key), &w->record));
-    for (const struct followed_view *v = w->views->first; v; v = v->next)
-        if (!is_update || !v->is_unaffected) TRY(matview_named(run_deltas(w, v, 1), v->view));
+    for (struct followed_view *v = w->views->first; v; v = v->next)
+        if (!is_update || !v->is_unaffected) TRY(work_on_view(w, v, add_to_view));
     return SDB_OK;
 }
 

@@ -51,6 +51,7 @@ struct group {
     struct group *within;
     const char *text;
     unsigned line; /* from 1; 0: it has none yet */
+    bool is_hidden; /* only its own line is shown (use_guard.h) */
 };
 
 /* What EXPLAIN ANALYZE tells of an operator, with those below it. */

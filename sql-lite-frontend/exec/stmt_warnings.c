@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/exec/stmt_warnings.h"
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/exec/use_guard.h"
 
 /* Returns NULL for NULL, or if memory is short. A warning is then reported but not remembered. */
 static struct stmt_warnings *warnings_of(struct sdb_stmt *stmt)
@@ -39,10 +40,11 @@ static void report_warning(struct sdb_sql *sql, const char *line)
 void sdb_sql_warn(sdb_sql *sql, const char *message)
 {
     struct stmt_warnings *warnings;
-    char line[WARNING_BYTES];
+    char line[WARNING_BYTES], replacement[WARNING_BYTES];
 
     if (!sql || !message) return;
-    sdb__warning_clean(message, line);
+    if (sql->hidden_work) sdb__hidden_work_warning(sql, message, replacement, sizeof replacement);
+    sdb__warning_clean(sql->hidden_work ? replacement : message, line);
     warnings = warnings_of(sql->planning);
     if (warnings) (void)sdb__warnings_add(&warnings->planned, line);
     report_warning(sql, line);

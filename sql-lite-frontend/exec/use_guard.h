@@ -3,8 +3,12 @@
  * use_guard.h: reports each object that SQL uses to a callback, which may refuse it.
  *
  * Unlike the authorizer of sdb/access.h, it also sees the statements that run inside others, such
- * as foreign key actions, and the names that are computed at run time. The expressions in the
- * definition of a table or index are not reported.
+ * as foreign key actions, and the names that are computed at run time. Of the definition of a table
+ * it sees what can reach other data, but not the program's functions.
+ *
+ * The engine also works for a statement on objects that the statement need not be allowed to read:
+ * it maintains materialized views, and migrates tables. The errors and warnings of such *hidden
+ * work* can quote values, so their text goes only to the guard's `withhold`.
  */
 #ifndef SDB_SQL_API_USE_GUARD_H
 #define SDB_SQL_API_USE_GUARD_H
@@ -13,13 +17,22 @@
 #include <sdb/function.h>
 #include <stdbool.h>
 
+struct method_spec;
+
 enum sql_use_kind {
     SQL_USES_TABLE,    /* or a view */
     SQL_USES_FUNCTION, /* unless it is built in and depends only on its arguments */
     SQL_USES_SOURCE,   /* any other name in FROM, such as a table function or sqlite_schema */
     SQL_USES_KEYS,     /* at run time, of the keyspace `name` */
-    SQL_USES_ARGUMENTS /* at run time, of a function of builtin.h */
+    SQL_USES_ARGUMENTS, /* at run time, of a function of builtin.h */
+    /*
+     * A function or module, which was allowed as one of the first three kinds, has computed the
+     * stored rows of a materialized view. It does not run, so it reports nothing at run time.
+     */
+    SQL_USES_RESULTS
 };
+
+enum { SQL_USE_LITERALS = 2 };
 
 struct sql_use {
     enum sql_use_kind kind;
@@ -29,12 +42,17 @@ struct sql_use {
     const char *module; /* of a virtual table, or NULL */
     sdb_slice prefix;   /* that all the keys have */
     sdb_call *call;     /* that has the arguments */
+    /* For SQL_USES_RESULTS: a virtual table's definition, or a call's first arguments. */
+    const struct method_spec *spec;
+    sdb_slice literals[SQL_USE_LITERALS]; /* `data` is NULL unless the argument is literal text */
 };
 
 struct use_guard {
     sdb_access_fn authorize;
     /* Optional. Its error fails the statement. The threads of a parallel query may call it. */
     sdb_status (*check)(void *context, const struct sql_use *use);
+    /* Required with `check`. Takes the text of a message, and returns the reason to show. */
+    const char *(*withhold)(void *context, const char *text);
     void *context;
     /*
      * While it is set, the plan cache works, and a cached statement is not authorized again. The
@@ -56,5 +74,14 @@ struct sql_use sdb__use_of_table(const struct table *table, bool writes);
 bool sdb__use_guard_caches_plans(const sdb_sql *sql);
 sdb_status sdb__use_check(const sdb_sql *sql, const struct sql_use *use);
 sdb_status sdb__use_check_read(const sdb_sql *sql, const struct table *table);
+/* The same as a question, which leaves sdb_errmsg() unchanged. */
+bool sdb__use_may_read(const sdb_sql *sql, const struct table *table);
+
+/* Begins hidden work on a table or view, if `is_hidden`. Returns the `outer` for its end. */
+const struct table *sdb__hidden_work_begin(sdb_sql *sql, const struct table *table, bool is_hidden);
+/* Returns `status`, and replaces its message if the work was hidden. */
+sdb_status sdb__hidden_work_end(sdb_sql *sql, const struct table *outer, sdb_status status);
+/* During hidden work: writes the warning that replaces `text`. */
+void sdb__hidden_work_warning(const sdb_sql *sql, const char *text, char *out, size_t size);
 
 #endif

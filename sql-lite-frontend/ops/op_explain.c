@@ -106,6 +106,16 @@ static unsigned line_of(struct group *group, struct plan_line *lines, unsigned *
     return group->line = *count;
 }
 
+/* The outermost hidden group around an operator, or NULL. */
+static struct group *hidden_group_of(const struct op *op)
+{
+    struct group *hidden = NULL;
+
+    for (struct group *group = op->group; group; group = group->within)
+        if (group->is_hidden) hidden = group;
+    return hidden;
+}
+
 struct plan_line *sdb__explain(struct planner *planner, bool measured, unsigned *out_count)
 {
     const struct op **ops;
@@ -119,11 +129,12 @@ struct plan_line *sdb__explain(struct planner *planner, bool measured, unsigned 
     if (!ops || !lines) return NULL;
     for (const struct op *i = planner->ops; i; i = i->made) {
         ops[--count] = i; /* the last one is the first */
-        if (i->group) i->group->line = 0;
+        for (struct group *group = i->group; group; group = group->within) group->line = 0;
     }
     for (; ops[count]; count++) {
-        const char *text = describe(planner->p, ops[count], measured);
-        unsigned parent = text ? line_of(ops[count]->group, lines, out_count) : 0;
+        struct group *hidden = hidden_group_of(ops[count]);
+        const char *text = hidden ? NULL : describe(planner->p, ops[count], measured);
+        unsigned parent = line_of(text ? ops[count]->group : hidden, lines, out_count);
 
         if (text)
             lines[(*out_count)++] = (struct plan_line){parent, text, &ops[count]->measures};

@@ -204,6 +204,7 @@ struct sdb_sql {
     const struct firing *firing; /* the triggers that run, innermost first */
     uint32_t limits[LIMITS];   /* by sdb_limit */
     struct guard guard;        /* fn NULL: there is none */
+    const struct table *hidden_work; /* its object, or NULL (exec/use_guard.h) */
     struct watching *watching; /* whoever renames something that triggers may name */
     int64_t changes, total_changes, last_rowid;
     const struct changer *last_changer; /* that has written last in the transaction; NULL: ? */

@@ -28,6 +28,7 @@
 #include "sql-lite-frontend/legacy/dml/migrate_write.h"
 #include "sql-lite-frontend/legacy/resolve/migrate_keys.h"
 #include "sql-lite-frontend/exec/nested.h"
+#include "sql-lite-frontend/exec/use_guard.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -299,6 +300,16 @@ static sdb_status migrate_in_open_txn(const struct migration *m)
     return forget_schema_on_error(sql, status);
 }
 
+static sdb_status migrate_as_hidden_work(struct migration *m, const struct table *table)
+{
+    struct sdb_sql *sql = m->sql;
+    const struct table *outer = sdb__hidden_work_begin(sql, table, !sdb__use_may_read(sql, table));
+    const sdb_status status =
+        session_is_open(sql) ? migrate_in_open_txn(m) : sdb__txn_try(migrate_in_own_txn, m, 0);
+
+    return sdb__hidden_work_end(sql, outer, status);
+}
+
 /* ---- all tables --------------------------------------------------------------------------- */
 
 /* Does an error end the statement that is about to run, even if it did not ask for a migration? */
@@ -328,9 +339,7 @@ static sdb_status migrate_tables(struct migration *m)
         m->database = t->database;
         m->table_id = t->id;
         status = m->is_explicit ? sdb__session_may_write(sql) : SDB_OK;
-        if (status == SDB_OK)
-            status = session_is_open(sql) ? migrate_in_open_txn(m)
-                                          : sdb__txn_try(migrate_in_own_txn, m, 0);
+        if (status == SDB_OK) status = migrate_as_hidden_work(m, t);
         if (status != SDB_OK) {
             result = status;
             (void)snprintf(message, sizeof message, "%s", sdb_errmsg());

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """scopes.py SDB SCENARIO: what a scoped token can do, and where its scope ends."""
 import os
+import re
 import socket
 import subprocess
 import sys
+from pathlib import Path
 
 from cluster_harness import Cluster, free_address, wait_for
-from scopes_fixture import OPTIONS, User, grants, populate, redis_denied, s3_client
+from scopes_fixture import OPTIONS, User, grants, hrana_client, populate, redis_denied, s3_client
 from sdb_server import serve
 
 SDB = sys.argv[1]
@@ -105,6 +107,88 @@ def sql(admin):
     assert admin.sql("SELECT v FROM theirs, parent") == [["theirs"]]
     admin.scoped(f"{scope} write:table:theirs").sql("DELETE FROM parent")
     assert admin.sql("SELECT v FROM theirs") == [[0]]
+
+
+def maintenance(admin):
+    admin.sql("""
+        CREATE TABLE customer(id INTEGER PRIMARY KEY, rate TEXT);
+        INSERT INTO customer VALUES (1, '10'), (2, 'private');
+        CREATE TABLE orders(customer INT, price INT);
+        CREATE TABLE basket(customer INT);
+        CREATE TRIGGER buy AFTER INSERT ON basket BEGIN
+            INSERT INTO orders VALUES (new.customer, 1); END;
+        CREATE MATERIALIZED VIEW net AS SELECT c.id, sum(price - rate::int)
+            FROM orders JOIN customer c ON c.id = customer GROUP BY c.id;
+        CREATE MATERIALIZED VIEW labels AS
+            SELECT iif(v = 'x', 'private label', 1)::int FROM mine""")
+    scope = "write:table:orders write:table:basket write:table:mine"
+
+    def failure(user, text):
+        reply = user.request("POST", "/v1/sql", {"sql": text})
+        assert reply.status == 400, (text, reply)
+        return reply.body.decode()
+
+    for extra in ("", " read:table:net", " read:table:customer"):
+        user = admin.scoped(scope + extra)
+        user.sql("INSERT INTO orders VALUES (1, 100), (1, 5); DELETE FROM orders WHERE price = 5")
+        for text in ("INSERT INTO orders VALUES (2, 1)", "UPDATE orders SET customer = 2",
+                     "INSERT INTO basket VALUES (2)", "INSERT INTO mine(v) VALUES ('x')"):
+            assert "private" in failure(admin, text)
+            message = failure(user, text)
+            assert "private" not in message and "materialized view" in message, message
+        for stream in user.streams():
+            with hrana_client.fails("SQLITE_ERROR", '"net": an expression fails for a row; the'):
+                stream.execute("INSERT INTO orders VALUES (2, 1)")
+        plan = str(user.sql("EXPLAIN QUERY PLAN INSERT INTO orders VALUES (1, 1)"))
+        assert "MAINTAIN VIEW net" in plan and "SEARCH" not in plan, plan
+    assert admin.sql("FROM net") == [[1, 270]]
+    user = admin.scoped(f"{scope} read:table:net read:table:customer")
+    assert "private" in failure(user, "INSERT INTO orders VALUES (2, 1)")
+    assert "SEARCH" in str(user.sql("EXPLAIN QUERY PLAN INSERT INTO orders VALUES (1, 1)"))
+    wait_for(lambda: re.search("withheld.*private", Path("server.log").read_text()), "the log")
+
+
+def definitions(admin):
+    admin.sql("""
+        FROM cypher('CREATE (:Person {name: "private"})');
+        CREATE TABLE a(id INT, v DEFAULT (cypher('MATCH (p) RETURN p.name')));
+        CREATE TABLE b(v CHECK (cypher('MATCH (p) RETURN p.name')::int));
+        CREATE TABLE c(id INT, v NOT NULL DEFAULT (cypher('MATCH (p) RETURN p.name')));
+        CREATE TABLE plain(id INT CHECK (abs(id) < 9), v DEFAULT (uuid7()), w DEFAULT (random()),
+                           x DEFAULT (changes()), y AS (id + 1));
+        INSERT INTO a(id) VALUES (1)""")
+    assert "private" in str(admin.sql("DELETE FROM a RETURNING v"))
+    user = admin.scoped(" ".join(f"write:table:{name}" for name in ("a", "b", "c", "plain")))
+    user.sql("INSERT INTO a VALUES (1, 'given'); INSERT INTO plain(id) VALUES (1)")
+    user.sql_denied("INSERT INTO a(id) VALUES (2)", "INSERT INTO a DEFAULT VALUES",
+                    "INSERT INTO a VALUES (2, DEFAULT)", "UPDATE a SET v = DEFAULT",
+                    "INSERT INTO b VALUES (1)", "REPLACE INTO c VALUES (1, NULL)")
+    assert user.sql("FROM a") == [[1, "given"]]
+
+
+def stored_rows(admin):
+    for name in ("mine", "theirs"):
+        admin.sql(f"CREATE VIRTUAL TABLE {name}_keys USING keyspace('{name}')")
+    admin.sql("""
+        CREATE VIRTUAL TABLE words USING fts5(v);
+        CREATE VIRTUAL TABLE outside USING fts5(v, content = theirs, content_rowid = id);
+        CREATE VIEW inner_view AS FROM keyspace('theirs')""")
+    by_name = ("FROM keyspace('{}')", "FROM {}_keys", "SELECT object_get('{}', 'a/1')",
+               "FROM object_list('{}')", "FROM queue_messages('{}')", "FROM topic_read('{}')",
+               "FROM doc_find('{}_docs', '{{}}')", "FROM doc_aggregate('{}_docs', '[]')")
+    allowed = [query.format("mine") for query in by_name] + [
+        "FROM words", "SELECT random() FROM range(3), json_each('[1]')"]
+    denied = [query.format("theirs") for query in by_name] + [
+        "FROM inner_view", "FROM outside", "FROM keyspace WHERE keyspace = 'theirs'",
+        "SELECT object_get('the' || 'irs', 'a/1')",
+        """FROM doc_aggregate('mine_docs', '[{"$unionWith": "theirs_docs"}]')"""]
+    user = admin.scoped(grants("read", "mine") + " read:collection:mine_docs " + " ".join(
+        f"read:table:{name}" for name in ("stored", "words", "outside", "inner_view")))
+    for query in allowed + denied:
+        admin.sql(f"CREATE MATERIALIZED VIEW stored REFRESH ON DEMAND AS {query}")
+        reply = user.request("POST", "/v1/sql", {"sql": "FROM stored"})
+        assert reply.status == (200 if query in allowed else 403), (query, reply)
+        admin.sql("DROP VIEW stored")
 
 
 def keys(admin):
