@@ -10,6 +10,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 
 enum { BACKLOG = 4096, ACCEPT_BATCH = 64 };
 
@@ -92,13 +93,17 @@ static sdb_status open_socket(const struct net_address *address, int type, int *
     return SDB_OK;
 }
 
-/* The kernel frees a killed process's io_uring, and so its port, shortly after it has exited. */
+/*
+ * The kernel frees a killed process's io_uring, and so its port, shortly after it has exited. A
+ * running loop must not sleep, so a listener that opens there has to retry with a timer.
+ */
 static int bind_when_free(int fd, const struct sockaddr *address, socklen_t size)
 {
     enum { ATTEMPTS = 100, PAUSE_NS = 10000000 };
+    const int attempts = sdb__thread_may_wait() ? ATTEMPTS : 1;
     int result = bind(fd, address, size);
 
-    for (int i = 1; result != 0 && errno == EADDRINUSE && i < ATTEMPTS; i++) {
+    for (int i = 1; result != 0 && errno == EADDRINUSE && i < attempts; i++) {
         sdb__clock_sleep_ns(PAUSE_NS);
         result = bind(fd, address, size);
     }
