@@ -67,7 +67,12 @@ typedef struct sdb_server sdb_server;
 typedef struct sdb_server_options {
     size_t size;
     const sdb_server_config *config; /* copied; the default has every setting at its default */
-    /* Receives each log line, without a newline, from one thread at a time. Default: no log. */
+    /*
+     * Receives each log line, without a newline, in order and from one thread at a time. It may
+     * block: lines then wait in a buffer of `log.buffer` bytes, and further ones are dropped and
+     * counted. sdb_server_open, _run, _reload and _log_error wait up to a second for their lines
+     * to be received. sdb_server_close, and an open that fails, wait for all. Default: no log.
+     */
     void (*log)(void *context, const char *line);
     /*
      * Called on a worker thread for each new SQL connection, to define functions and modules. Every
@@ -113,7 +118,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_server_reload(sdb_server *server,
                                                   const sdb_server_config *config);
 /* Any thread or a signal handler may call it, also before sdb_server_run. */
 SDB_API void sdb_server_stop(sdb_server *server);
-/* Frees a server that is not running. Accepts NULL. */
+/* Frees a server that is not running, after the last call of its `log`. Accepts NULL. */
 SDB_API void sdb_server_close(sdb_server *server);
 
 /*

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * log.h: structured log lines, as logfmt or JSON. Any thread may log.
+ * log.h: structured log lines, as logfmt or JSON. Any thread may log, and none waits for the
+ * reader: a line that finds the buffer full is dropped and counted.
  *
  *     SERVER_LOG(server, LEVEL_WARN, "dropped a slow client", LOG_TEXT("peer", peer),
  *                LOG_NUMBER("queued_bytes", size));

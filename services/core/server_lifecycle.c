@@ -177,6 +177,7 @@ sdb_status sdb__server_open(sdb_db *db, const sdb_server_options *options,
     whole->server.requests = &whole->parts.requests;
     status = start(&whole->server, services);
     if (status == SDB_OK) {
+        sdb__logger_flush(&whole->server);
         *out_server = &whole->server;
     } else {
         sdb__status_aside_begin();
@@ -274,12 +275,10 @@ static void stop(sdb_server *server)
     sdb__expiry_release(&server->db->expiry, &parts->batcher.hold);
 }
 
-sdb_status sdb_server_run(sdb_server *server)
+static sdb_status run_until_stopped(sdb_server *server)
 {
     sdb_status status;
 
-    if (!server) return FAIL(SDB_INVALID, "sdb_server_run: server is NULL");
-    if (server->is_draining) return FAIL(SDB_INVALID, "sdb_server_run: the server has already run");
     if (server->node) sdb__node_set_loop_thread(server->node, true);
     status = sdb__loop_start_threads(server->loop);
     (void)sdb__thread_forbid_waits(true);
@@ -297,6 +296,17 @@ sdb_status sdb_server_run(sdb_server *server)
     TRY(sdb_sync(server->db));
     sdb__log(server, LEVEL_INFO, "stopped", NULL);
     return SDB_OK;
+}
+
+sdb_status sdb_server_run(sdb_server *server)
+{
+    sdb_status status;
+
+    if (!server) return FAIL(SDB_INVALID, "sdb_server_run: server is NULL");
+    if (server->is_draining) return FAIL(SDB_INVALID, "sdb_server_run: the server has already run");
+    status = run_until_stopped(server);
+    sdb__logger_flush(server);
+    return status;
 }
 
 void sdb_server_stop(sdb_server *server)

@@ -34,11 +34,15 @@ struct latency_histogram {
 };
 
 struct logger {
-    pthread_mutex_t lock;
+    struct log_queue *queue; /* NULL if the program has no log */
     _Atomic enum log_level level;
-    bool is_json; /* under the lock */
+    struct metric dropped;
+    pthread_mutex_t lock; /* guards the rest, and is never held during the program's callback */
+    bool is_json;
+    size_t buffer_bytes;
     sdb_limiter *limiter;   /* of warnings and errors; NULL until the logger is ready */
-    uint64_t dropped_lines; /* since the last line that was written */
+    uint64_t dropped_lines; /* since the last line that was queued */
+    struct text_writer line;
 };
 
 struct authenticator {
@@ -221,6 +225,12 @@ sdb_status sdb__server_open(sdb_db *db, const sdb_server_options *options,
                             const struct service *const *services, sdb_server **out_server);
 
 sdb_status sdb__logger_init(sdb_server *server);
+/*
+ * Gives the program's callback up to a second for the lines so far. It precedes the return of each
+ * public function that logs, because the program may exit next. On the loop it does not wait.
+ */
+void sdb__logger_flush(sdb_server *server);
+/* Waits until the callback has received every queued line. */
 void sdb__logger_done(sdb_server *server);
 
 sdb_status sdb__server_loop_init(sdb_server *server);

@@ -19,7 +19,8 @@
 /* Each is read at every use, or is copied by publish_settings. */
 static const char reloadable_settings[] =
     "allowed_hosts, allowed_origins, max_queue, max_request_rate, max_result, query_timeout, "
-    "shutdown_timeout, ready.min_free, log.level, log.format, log.requests, log.slow_queries";
+    "shutdown_timeout, ready.min_free, log.level, log.format, log.buffer, log.requests, "
+    "log.slow_queries";
 
 struct watched_tls {
     const struct tls_settings *settings;
@@ -210,6 +211,7 @@ static void publish_settings(sdb_server *server)
     parts->logger.level = (enum log_level)sdb__setting_number(server, "log.level");
     (void)pthread_mutex_lock(&parts->logger.lock);
     parts->logger.is_json = sdb__setting_number(server, "log.format") == 1;
+    parts->logger.buffer_bytes = sdb__setting_number(server, "log.buffer");
     (void)pthread_mutex_unlock(&parts->logger.lock);
 }
 
@@ -298,5 +300,6 @@ sdb_status sdb_server_reload(sdb_server *server, const sdb_server_config *config
     else
         SERVER_LOG(server, LEVEL_ERROR, "cannot reload; nothing has changed",
                    LOG_TEXT("error", sdb_errmsg()));
+    sdb__logger_flush(server);
     return status;
 }

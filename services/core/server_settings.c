@@ -93,6 +93,8 @@ static const struct setting core_settings[] = {
      "Least severe level that is logged", 0, 0, "error|warn|info|debug"},
     {"log.format", SETTING_CHOICE, "text",
      "Lines of name=value pairs, or JSON objects", 0, 0, "text|json"},
+    {"log.buffer", SETTING_BYTES, "4MiB",
+     "Size of the lines that may wait for the reader of the log", 4096, 1024 * MIB, NULL},
     {"log.requests", SETTING_FLAG, "off",
      "Log every HTTP request", 0, 0, NULL},
     {"log.slow_queries", SETTING_DURATION, "0",

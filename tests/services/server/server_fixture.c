@@ -10,10 +10,12 @@
 
 #include "engine/base/clock.h"
 #include "engine/text/text_writer.h"
+#include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
 struct test_server served;
 
+static bool is_running;
 static pthread_mutex_t log_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct text_writer log_text = {.allocator = &sdb__mem_default};
 static _Thread_local struct text_writer received = {.allocator = &sdb__mem_default};
@@ -28,12 +30,14 @@ void fixture_pause(void)
 static void collect_log(void *context, const char *line)
 {
     (void)context;
+    served.is_log_stalled = served.stalls_log;
+    WAIT_UNTIL(!served.stalls_log);
     (void)pthread_mutex_lock(&log_lock);
     sdb__write_format(&log_text, "%s\n", line);
     (void)pthread_mutex_unlock(&log_lock);
 }
 
-const char *server_log(void)
+const char *server_log_received(void)
 {
     static struct text_writer copy = {.allocator = &sdb__mem_default};
 
@@ -43,6 +47,12 @@ const char *server_log(void)
     (void)pthread_mutex_unlock(&log_lock);
     sdb__write_bytes(&copy, "", 1);
     return (const char *)copy.buffer.data;
+}
+
+const char *server_log(void)
+{
+    if (is_running) sdb__logger_flush(served.server);
+    return server_log_received();
 }
 
 static sdb_status hold(sdb_call *call)
@@ -121,10 +131,12 @@ void server_start(sdb_db *db, const char *settings)
     served.port = (uint16_t)strtoul(strrchr(address, ':') + 1, NULL, 10);
     (void)snprintf(served.url, sizeof served.url, "http://%s", address);
     ck_assert_int_eq(pthread_create(&served.thread, NULL, run_server, NULL), 0);
+    is_running = true;
 }
 
 sdb_status server_stop(void)
 {
+    is_running = false;
     sdb_server_stop(served.server);
     ck_assert_int_eq(pthread_join(served.thread, NULL), 0);
     sdb_server_close(served.server);

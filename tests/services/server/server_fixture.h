@@ -26,6 +26,7 @@ struct test_server {
     char tokens[SDB_ROLE_ADMIN + 1][SDB_TOKEN_TEXT]; /* by role; the first is empty */
     atomic_int holding, ticks;
     atomic_bool released;
+    atomic_bool stalls_log, is_log_stalled; /* the log callback waits while the first is set */
 };
 
 extern struct test_server served;
@@ -44,6 +45,8 @@ sdb_status server_stop(void);
 void server_finish(void);
 /* All log lines so far. Valid until the next call. */
 const char *server_log(void);
+/* The same, without a wait for the lines that the callback has not received yet. */
+const char *server_log_received(void);
 
 /* The strings are valid until this thread reads the next reply. */
 struct reply {
@@ -80,6 +83,7 @@ void fixture_pause(void);
 void add_eviction_tests(Suite *suite);
 void add_expiry_tests(Suite *suite);
 void add_flush_tests(Suite *suite);
+void add_logging_tests(Suite *suite);
 void add_long_write_tests(Suite *suite);
 void add_query_tests(Suite *suite);
 void add_route_tests(Suite *suite);

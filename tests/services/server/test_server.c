@@ -330,6 +330,7 @@ int main(void)
     add_safety_tests(suite);
     add_wait_tests(suite);
     add_flush_tests(suite);
+    add_logging_tests(suite);
     add_long_write_tests(suite);
     add_expiry_tests(suite);
     return suite_run(suite);

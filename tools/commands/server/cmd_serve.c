@@ -11,6 +11,7 @@
 #include "tools/commands/replication/archive/archive_tool.h"
 #include "tools/commands/server/remote_transfer.h"
 #include "tools/common/encode.h"
+#include "tools/commands/server/serve_output.h"
 #include "tools/commands/server/serve_tool.h"
 #include "tools/commands/server/supervision.h"
 #include "tools/common/tool_feature.h"
@@ -136,13 +137,8 @@ static void raise_file_limit(void)
     (void)setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-static void write_log_line(void *context, const char *line)
-{
-    (void)context;
-    (void)fprintf(stderr, "%s\n", line);
-}
-
-static void announce(const sdb_server *server, bool is_tls, bool has_chat, bool as_json)
+static int announce(const struct tool *tool, const sdb_server *server, bool is_tls, bool has_chat,
+                    bool as_json)
 {
     char console[128], chat[sizeof console + 4];
     const char *const facts[][2] = {{"http", sdb_server_address(server, "http")},
@@ -157,6 +153,7 @@ static void announce(const sdb_server *server, bool is_tls, bool has_chat, bool 
                                     {"chat", has_chat ? chat : NULL},
                                     {"token_file", sdb_server_token_file(server)}};
     struct bytebuf text = {0};
+    int done;
 
     (void)snprintf(console, sizeof console, "%s://%s/", is_tls ? "https" : "http", facts[0][1]);
     (void)snprintf(chat, sizeof chat, "%schat", console);
@@ -170,15 +167,16 @@ static void announce(const sdb_server *server, bool is_tls, bool has_chat, bool 
         }
     }
     if (as_json) bytebuf_add_text(&text, "}\n");
-    (void)fputs(bytebuf_text(&text), stdout); /* in one piece, for a script that waits for it */
+    /* In one piece, for a script that waits for it. */
+    done = serve_output_announce(tool, bytebuf_text(&text));
     bytebuf_done(&text);
-    tool_flush_output();
+    return done;
 }
 
 static int serve(struct tool *tool, const struct args *args, const sdb_server_config *config)
 {
     const sdb_server_options options = {.size = sizeof options, .config = config,
-                                        .log = write_log_line,
+                                        .log = serve_output_log,
                                         .prepare_sql = regexp_define_bounded};
     struct serve_command command = {tool, args};
     struct args opening = *args;
@@ -201,14 +199,26 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     status = sdb_server_open(db, &options, &server);
     if (status == SDB_OK) done = supervision_start(tool, server, reload_server, &command);
     if (status == SDB_OK && !done) {
-        announce(server, *config_text(config, "tls.certificate"), args_given(args, "chat"),
-                 args_has(args, OPTION_JSON));
-        status = sdb_server_run(server);
+        done = announce(tool, server, *config_text(config, "tls.certificate"),
+                        args_given(args, "chat"), args_has(args, OPTION_JSON));
+        if (!done) status = sdb_server_run(server);
         supervision_end();
     }
+    serve_output_limit_waits();
     if (status != SDB_OK) done = tool_fail_status(tool, status);
     sdb_server_close(server);
     return tool_close(tool, db, done);
+}
+
+static int serve_with_watched_output(struct tool *tool, const struct args *args,
+                                     const sdb_server_config *config)
+{
+    int done = serve_output_begin(tool);
+
+    if (done) return done;
+    done = serve(tool, args, config);
+    serve_output_end();
+    return done;
 }
 
 int cmd_serve(struct tool *tool, const struct args *args)
@@ -223,7 +233,7 @@ int cmd_serve(struct tool *tool, const struct args *args)
     else if (!done && !args->count)
         done = tool_misuse(tool, "serve requires FILE");
     else if (!done)
-        done = serve(tool, args, config);
+        done = serve_with_watched_output(tool, args, config);
     sdb_server_config_free(config);
     return done;
 }

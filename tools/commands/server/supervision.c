@@ -4,7 +4,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <pthread.h>
+#include <poll.h>
+#include <sdb/server_log.h>
 #include <semaphore.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -14,6 +15,8 @@
 #include <time.h>
 #include <unistd.h>
 
+enum { RETRY_MS = 50, RELOADING_RETRIES = 1000 / RETRY_MS };
+
 static struct {
     sdb_server *_Atomic server; /* NULL unless it runs */
     bool (*reload)(void *context, sdb_server *server);
@@ -21,9 +24,10 @@ static struct {
     sem_t hangups;
     pthread_t thread;
     const char *manager; /* $NOTIFY_SOCKET: a path, or @ and an abstract name */
+    bool owes_ready;     /* the manager's queue was full at the start */
 } supervised;
 
-/* Returns an errno value. A signal handler may call it. */
+/* Returns an errno value, EAGAIN if the queue is full. A signal handler may call it. */
 static int send_to_manager(const char *state)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -37,18 +41,34 @@ static int send_to_manager(const char *state)
     else if (*address.sun_path != '/') return EAFNOSUPPORT;
     fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0) return errno;
-    if (sendto(fd, state, strlen(state), MSG_NOSIGNAL, (const struct sockaddr *)&address,
+    if (sendto(fd, state, strlen(state), MSG_NOSIGNAL | MSG_DONTWAIT,
+               (const struct sockaddr *)&address,
                (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size)) < 0)
         error = errno;
     (void)close(fd);
     return error;
 }
 
-static void notify_manager(const char *state)
+static bool has_newer_state(void)
 {
-    const int error = send_to_manager(state);
+    if (sem_trywait(&supervised.hangups) != 0) return false;
+    (void)sem_post(&supervised.hangups);
+    return true;
+}
 
-    if (error) tool_note("sdb: cannot write to $NOTIFY_SOCKET: %s", strerror(error));
+static void log_manager_error(sdb_server *server, int error)
+{
+    if (error) sdb_server_log_error(server, "cannot write to $NOTIFY_SOCKET", strerror(error));
+}
+
+/* Retries while the manager's queue is full, but not past the next reload or the end. */
+static void notify_manager(sdb_server *server, const char *state, uint64_t retries)
+{
+    int error;
+
+    while ((error = send_to_manager(state)) == EAGAIN && retries-- && !has_newer_state())
+        (void)poll(NULL, 0, RETRY_MS);
+    log_manager_error(server, error);
 }
 
 static void on_server_signal(int number)
@@ -74,6 +94,7 @@ static void catch_server_signal(int number, int flags)
 
 static void *reload_at_hangups(void *server)
 {
+    if (supervised.owes_ready) notify_manager(server, "READY=1", UINT64_MAX);
     for (;;) {
         struct timespec now;
         char state[64];
@@ -83,11 +104,26 @@ static void *reload_at_hangups(void *server)
         (void)clock_gettime(CLOCK_MONOTONIC, &now);
         (void)snprintf(state, sizeof state, "RELOADING=1\nMONOTONIC_USEC=%" PRId64,
                        (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000);
-        notify_manager(state);
-        notify_manager(supervised.reload(supervised.context, server)
+        notify_manager(server, state, RELOADING_RETRIES);
+        notify_manager(server,
+                       supervised.reload(supervised.context, server)
                            ? "READY=1\nSTATUS="
-                           : "READY=1\nSTATUS=The last reload failed; see the log");
+                           : "READY=1\nSTATUS=The last reload failed; see the log",
+                       UINT64_MAX);
     }
+}
+
+int supervision_start_thread(const struct tool *tool, pthread_t *out_thread,
+                             void *(*body)(void *context), void *context)
+{
+    sigset_t all, previous;
+    int error;
+
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &previous);
+    error = pthread_create(out_thread, NULL, body, context);
+    (void)pthread_sigmask(SIG_SETMASK, &previous, NULL);
+    return error ? tool_fail(tool, "cannot start a thread: %s", strerror(error)) : STATUS_DONE;
 }
 
 void supervision_prepare(void)
@@ -100,17 +136,11 @@ void supervision_prepare(void)
 int supervision_start(const struct tool *tool, sdb_server *server,
                       bool (*reload)(void *context, sdb_server *server), void *context)
 {
-    sigset_t all, previous;
     int error;
 
     supervised.server = server;
     supervised.reload = reload;
     supervised.context = context;
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &previous);
-    error = pthread_create(&supervised.thread, NULL, reload_at_hangups, server);
-    (void)pthread_sigmask(SIG_SETMASK, &previous, NULL);
-    if (error) return tool_fail(tool, "cannot start a thread: %s", strerror(error));
     /*
      * A second signal of the same kind ends the process at once, which loses no commit. SIGINT is
      * taken even in a background job, where the shell ignores it.
@@ -118,8 +148,13 @@ int supervision_start(const struct tool *tool, sdb_server *server,
     catch_server_signal(SIGINT, (int)SA_RESETHAND);
     catch_server_signal(SIGTERM, (int)SA_RESETHAND);
     if (tool_interrupted()) sdb_server_stop(server);
-    notify_manager("READY=1");
-    return STATUS_DONE;
+    error = send_to_manager("READY=1");
+    supervised.owes_ready = error == EAGAIN;
+    if (!supervised.owes_ready) log_manager_error(server, error);
+    if (!supervision_start_thread(tool, &supervised.thread, reload_at_hangups, server))
+        return STATUS_DONE;
+    supervised.server = NULL;
+    return STATUS_FAILED;
 }
 
 void supervision_end(void)

@@ -3,9 +3,14 @@
 #ifndef SDB_TOOLS_COMMANDS_SERVER_SUPERVISION_H
 #define SDB_TOOLS_COMMANDS_SERVER_SUPERVISION_H
 
+#include <pthread.h>
 #include <sdb/server.h>
 
 #include "tools/common/tool.h"
+
+/* Starts a thread that has every signal blocked. Returns the exit status. */
+int supervision_start_thread(const struct tool *tool, pthread_t *out_thread,
+                             void *(*body)(void *context), void *context);
 
 /* Call it before the database is opened. From then on, a SIGHUP waits for supervision_start. */
 void supervision_prepare(void);
