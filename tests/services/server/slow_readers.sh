@@ -4,7 +4,7 @@
 . "${srcdir:-.}/tests/lib/tap.sh"
 
 script=tests/services/server/slow_readers.py
-python_check "stalled outputs and service manager stop neither requests nor the exit" $script stalled
+python_check "stalled readers stop neither requests nor the exit" $script stalled
 python_check "a reader that comes late gets every line" $script late
 python_check "a closed pipe does not end the server" $script closed
 python_check "a failed start says why" $script failed_start
