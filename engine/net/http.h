@@ -145,7 +145,8 @@ void sdb__http_pause_body(struct http_request *request, bool paused);
 enum http_event {
     HTTP_WRITABLE, /* the output has drained after sdb__http_write returned false */
     HTTP_HANGUP,   /* the client has stopped sending: it has probably left, but may still read */
-    HTTP_CLOSED    /* the connection is lost; not reported while a http_body_done is pending */
+    HTTP_CLOSED,   /* the connection is lost; not reported while a http_body_done is pending */
+    HTTP_CONFIRMED /* only after sdb__http_confirm_client (http_presence.h) */
 };
 
 /* Sets a callback for the events of an unfinished request. It may finish the request. */

@@ -9,6 +9,7 @@
 #define SDB_ENGINE_NET_HTTP_CONNECTION_H
 
 #include "engine/net/http_parser.h"
+#include "engine/net/http_presence.h"
 #include "engine/net/http_writer.h"
 #include "engine/net/net_backend.h"
 
@@ -30,6 +31,8 @@ struct http_server {
     struct net_task when_empty;
     uint64_t date_checked_ns, date_seconds;
     char date_line[HTTP_DATE_LINE_SIZE + 1];
+    struct http_presence_options presence; /* its tick is 0 if clients are not checked */
+    struct net_timer presence_timer;
 };
 
 struct http_connection {
@@ -44,6 +47,17 @@ struct http_connection {
     bool in_data;         /* on_data is on the stack, and frees an upgraded connection */
     bool is_nested;       /* it is one request of an HTTP/2 connection */
     struct http2_session *http2; /* set if it is such a connection */
+    uint64_t client_id;
+    /* The time of the last confirmation, or of the reply that the current request follows. */
+    uint64_t proven_ns;
+};
+
+/* What is known of the client of one exchange. */
+struct http_presence {
+    uint64_t received_ns; /* when the request was complete */
+    uint64_t pings, answers, confirming_ping;
+    unsigned ticks_since_ping, silent_ticks;
+    bool has_pings, is_wait, is_confirming, has_left;
 };
 
 struct http_exchange {
@@ -63,6 +77,7 @@ struct http_exchange {
     bool is_chunked, omits_body, awaits_drain;
     int status; /* 0 until the reply is started */
     uint64_t announced, written;
+    struct http_presence presence;
 
     struct http_header headers[]; /* followed by a copy of the head */
 };
@@ -71,6 +86,17 @@ static inline struct http_exchange *exchange_of(const struct http_request *reque
 {
     return (struct http_exchange *)request;
 }
+
+static inline bool http_exchange_reads_body(const struct http_exchange *exchange)
+{
+    return exchange->on_body_done && !exchange->is_body_paused;
+}
+
+/* http_presence.c. Both may call the handler. */
+
+/* Consumes the answers to pings that follow a complete request. */
+size_t sdb__http_read_answers(struct http_connection *connection, const uint8_t *data, size_t size);
+void sdb__http_note_hangup(struct http_exchange *exchange);
 
 /* http_server.c */
 

@@ -143,7 +143,7 @@ bool sdb__http_has_hung_up(const struct http_request *request)
 {
     const struct net_stream *stream = stream_of(exchange_of(request));
 
-    return !stream || stream->has_eof;
+    return !stream || stream->has_eof || exchange_of(request)->presence.has_left;
 }
 
 struct net_loop *sdb__http_loop(const struct http_request *request)

@@ -145,6 +145,7 @@ static void complete_body(struct http_connection *connection)
     http_body_done *done = exchange->on_body_done;
 
     exchange->on_body_done = NULL;
+    exchange->presence.received_ns = exchange->server->loop->now_ns;
     set_deadline(connection, NET_FOREVER);
     done(&exchange->request, SDB_OK);
 }
@@ -309,7 +310,7 @@ static struct http_exchange *new_exchange(struct http_connection *connection,
     request->is_head = head->method.size == 4 && memcmp(copy, "HEAD", 4) == 0;
     request->is_tls = sdb__stream_is_tls(connection->stream);
     request->peer = *sdb__stream_peer(connection->stream);
-    request->start_ns = server->loop->now_ns;
+    request->start_ns = exchange->presence.received_ns = server->loop->now_ns;
     request->body = "";
     return exchange;
 }
@@ -387,7 +388,7 @@ static bool is_ready_for_input(const struct http_connection *connection)
 {
     const struct http_exchange *exchange = connection->exchange;
 
-    if (exchange) return exchange->on_body_done && !exchange->is_body_paused;
+    if (exchange) return http_exchange_reads_body(exchange);
     /* A client that sends requests but reads no replies must not fill the memory. */
     return connection->body.state != BODY_DONE || !sdb__stream_is_full(connection->stream);
 }
@@ -398,14 +399,18 @@ static size_t on_data(void *context, uint8_t *data, size_t size)
     size_t used = 0, step = 1;
 
     connection->in_data = true;
+    if (connection->exchange) connection->exchange->presence.silent_ticks = 0;
     while (step && used < size && connection->stream && sdb__stream_is_open(connection->stream)) {
-        if (!is_ready_for_input(connection)) {
+        const bool has_body = connection->body.state != BODY_DONE;
+
+        if (connection->exchange && connection->exchange->presence.has_pings && !has_body) {
+            step = sdb__http_read_answers(connection, data + used, size - used);
+        } else if (is_ready_for_input(connection)) {
+            step = (has_body ? read_body : read_head)(connection, data + used, size - used);
+        } else {
             sdb__stream_pause(connection->stream);
             break;
         }
-        step = connection->body.state == BODY_DONE
-                   ? read_head(connection, data + used, size - used)
-                   : read_body(connection, data + used, size - used);
         used += step;
     }
     connection->in_data = false;
@@ -428,7 +433,7 @@ static void on_hangup(void *context)
 {
     struct http_exchange *exchange = ((struct http_connection *)context)->exchange;
 
-    if (exchange && exchange->on_event) exchange->on_event(&exchange->request, HTTP_HANGUP);
+    if (exchange) sdb__http_note_hangup(exchange);
 }
 
 static void on_eof(void *context)
@@ -491,6 +496,7 @@ void sdb__http_finish(struct http_exchange *exchange)
 
     if (connection) {
         connection->exchange = NULL;
+        connection->proven_ns = server->loop->now_ns;
         if (exchange->wants_close || server->is_draining || sdb__http_body_blocks_reuse(exchange))
             sdb__stream_close(connection->stream);
         else if (connection->body.state == BODY_DONE)
@@ -681,5 +687,6 @@ void sdb__http_server_close(struct http_server *server)
     if (!server) return;
     server->is_closed = true;
     server->options.on_finish = NULL;
+    sdb__timer_stop(server->loop, &server->presence_timer);
     stop_serving(server);
 }

@@ -215,6 +215,13 @@ void sdb__stream_outlive_peer(struct net_stream *stream);
 void sdb__stream_set_input_limit(struct net_stream *stream, size_t max_bytes);
 /* The stream fails if the peer accepts no queued output for this long. Default: 60 seconds. */
 void sdb__stream_set_send_timeout(struct net_stream *stream, uint64_t timeout_ns);
+/*
+ * Turns on TCP keep-alive: an idle stream fails if the peer's machine has forgotten the connection,
+ * or has not answered for about this long. This function and the next affect only real sockets.
+ */
+void sdb__stream_keep_alive(struct net_stream *stream, uint64_t timeout_ns);
+/* The stream fails if the peer's machine acknowledges or accepts nothing this long. 0 undoes it. */
+void sdb__stream_set_ack_timeout(struct net_stream *stream, uint64_t timeout_ns);
 
 /*
  * Closes in an orderly way: uncorks, sends the queued output and a FIN, then discards input until

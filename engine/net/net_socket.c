@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <netinet/tcp.h>
 #include <sys/eventfd.h>
 #include <time.h>
@@ -207,6 +208,31 @@ static void limit_unsent_bytes(int fd)
     const int bytes = 32 * 1024;
 
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
+}
+
+/* It cannot fail on an open TCP socket, for a value within the option's range. */
+static void set_tcp_option(const struct net_stream *stream, int option, uint64_t value, int max)
+{
+    const int bounded = value < (uint64_t)max ? (int)value : max;
+
+    if (stream->fd >= 0)
+        (void)setsockopt(stream->fd, IPPROTO_TCP, option, &bounded, sizeof bounded);
+}
+
+void sdb__stream_keep_alive(struct net_stream *stream, uint64_t timeout_ns)
+{
+    enum { MIN_PROBES = 4, MAX_PROBES = 127 }; /* one is sent each second */
+    const uint64_t probes = timeout_ns / NET_SECOND;
+
+    set_tcp_option(stream, TCP_KEEPIDLE, 1, 1);
+    set_tcp_option(stream, TCP_KEEPINTVL, 1, 1);
+    set_tcp_option(stream, TCP_KEEPCNT, probes > MIN_PROBES ? probes : MIN_PROBES, MAX_PROBES);
+    if (stream->fd >= 0) (void)enable(stream->fd, SOL_SOCKET, SO_KEEPALIVE);
+}
+
+void sdb__stream_set_ack_timeout(struct net_stream *stream, uint64_t timeout_ns)
+{
+    set_tcp_option(stream, TCP_USER_TIMEOUT, timeout_ns / NET_MS, INT_MAX);
 }
 
 void sdb__socket_accept(struct net_listener *listener)

@@ -75,7 +75,7 @@ typedef enum sdb_lock_event_type {
     SDB_LOCK_RELEASE,
     /*
      * The client of a queued ACQUIRE with this `request` has left. It loses its place, or the lock
-     * if that was just granted to it. No reply.
+     * if that was granted to it and no other request has renewed it. No reply.
      */
     SDB_LOCK_ABANDON
 } sdb_lock_event_type;

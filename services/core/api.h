@@ -11,7 +11,7 @@
 #ifndef SDB_SERVICES_CORE_API_H
 #define SDB_SERVICES_CORE_API_H
 
-#include "engine/net/http.h"
+#include "engine/net/http_presence.h"
 #include "engine/text/text_writer.h"
 #include "index/kv/core/expiry_clock.h"
 #include "services/core/auth.h"
@@ -55,7 +55,8 @@ enum {
     ROUTE_SHARDED = 1 << 12,
     /* The token may be the password of Basic authentication, or the query parameter "p". */
     ROUTE_PASSWORD = 1 << 16,
-    ROUTE_SNAPPY = 1 << 17 /* the handler decodes Content-Encoding: snappy */
+    ROUTE_SNAPPY = 1 << 17,    /* the handler decodes Content-Encoding: snappy */
+    ROUTE_UNRECORDED = 1 << 18 /* its requests are neither logged nor counted */
 };
 
 struct api_request;
@@ -131,6 +132,7 @@ struct api_request {
     sdb_slice captures[ROUTE_MAX_CAPTURES]; /* decoded and NUL-terminated; they may contain NUL */
     const char *idempotency_key;            /* NULL without one, or if the role cannot write */
     bool is_forwarded;                      /* by another node of the cluster */
+    bool must_take_nothing; /* for the `take` of request_write.h: the client has left */
     int http_status; /* the `fn` of a read or write may set it, for its reply or its failure */
     uint64_t forward_deadline_ns; /* for the replicator; 0 at first */
 

@@ -67,6 +67,8 @@ struct leader_call {
      * become the leader, and the call was not made. See also sdb__outcome_is_unknown.
      */
     void (*done)(void *context, sdb_status status, sdb_slice reply);
+    /* Optional, and asked before each attempt. True ends the call with SDB_CANCELLED. */
+    bool (*is_abandoned)(void *context);
     void *context;
     uint64_t deadline_ns; /* for finding a leader; 0 at first, and kept when the call is repeated */
 };
@@ -111,7 +113,15 @@ void sdb__server_set_replicator(sdb_server *server, const struct replicator *rep
 bool sdb__server_has_replicator(const sdb_server *server);
 /* A server is the leader until this says otherwise. A change is passed to service.leadership. */
 void sdb__server_set_leader(sdb_server *server, bool is_leader);
+
+/* The Host header of a forwarded request whose sender answers pings (http_presence.h). */
+#define FORWARDED_HOST "leader-with-pings"
+
 /* Serves the HTTP requests that an authenticated peer forwards on this stream. */
-void sdb__server_adopt_forwarded(sdb_server *server, struct net_stream *stream);
+void sdb__server_adopt_forwarded(sdb_server *server, struct net_stream *stream, uint64_t node_id);
+/* How often this server pings the senders of unanswered requests; 0 if it does not. */
+uint64_t sdb__server_ping_interval_ns(const sdb_server *server);
+/* In a cluster: the silence after which either end gives up on a stream with a request. */
+uint64_t sdb__server_max_silence_ns(const sdb_server *server);
 
 #endif

@@ -13,7 +13,9 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/database.h"
 #include "services/core/fence.h"
+#include "services/core/log.h"
 #include "services/core/server_parts.h"
 
 #define REQUEST_KEYSPACE "sdb/requests"
@@ -219,6 +221,16 @@ static void reply_after_batch(void *context, sdb_status status)
     sdb__mem_free(server->allocator, batched);
 }
 
+static void init_batched(struct batched_request *batched, struct api_request *request)
+{
+    *batched = (struct batched_request){
+        .write = {.run = run_in_batch, .done = reply_after_batch, .context = batched},
+        .attempt = {.request = request, .out = &batched->out, .http_status = &request->http_status,
+                    .run = call_handler, .context = batched},
+        .request = request,
+        .out.allocator = request->server->allocator};
+}
+
 void sdb__api_write_or_decline(struct api_request *request,
                                sdb_status (*fn)(struct api_request *request, sdb_txn *txn,
                                                 struct text_writer *out),
@@ -231,15 +243,10 @@ void sdb__api_write_or_decline(struct api_request *request,
         sdb__api_fail(request, SDB_NOMEM);
         return;
     }
-    *batched = (struct batched_request){
-        .write = {.run = run_in_batch, .done = reply_after_batch, .context = batched},
-        .attempt = {.request = request, .out = &batched->out, .http_status = &request->http_status,
-                    .run = call_handler, .context = batched},
-        .request = request,
-        .fn = fn,
-        .committed = committed,
-        .declined = declined,
-        .out.allocator = request->server->allocator};
+    init_batched(batched, request);
+    batched->fn = fn;
+    batched->committed = committed;
+    batched->declined = declined;
     sdb__write_submit(request->server, &batched->write);
 }
 
@@ -249,4 +256,130 @@ void sdb__api_write(struct api_request *request,
                     void (*committed)(struct api_request *request))
 {
     sdb__api_write_or_decline(request, fn, committed, NULL);
+}
+
+/* ---- writes that take something ----------------------------------------------------------- */
+
+struct take_request {
+    struct batched_request batched; /* first, so that reply_after_batch frees all */
+    const struct api_take_type *type;
+    struct buffer taken;
+    void (*next_step)(struct take_request *take); /* after the pending confirmation */
+};
+
+static bool has_client_left(const struct take_request *take)
+{
+    return sdb__http_client_has_left(take->batched.request->http) &&
+           !MUTANT(forwarded_work_outlives_requester);
+}
+
+static void prepare_take(void *context)
+{
+    struct take_request *take = context;
+
+    take->batched.request->must_take_nothing = has_client_left(take);
+    take->taken.size = 0;
+}
+
+static sdb_status run_take(void *context)
+{
+    struct take_request *take = context;
+    struct batched_request *batched = &take->batched;
+
+    take->taken.size = 0;
+    return take->type->take(batched->request, batched->txn, &batched->out, &take->taken);
+}
+
+static sdb_status run_give_back(void *context, sdb_txn *txn)
+{
+    const struct take_request *take = context;
+
+    return take->type->give_back(take->batched.request, txn,
+                                 (sdb_slice){take->taken.data, take->taken.size});
+}
+
+static void finish_take(struct take_request *take, sdb_status status)
+{
+    sdb__buffer_done(take->batched.request->server->db->allocator, &take->taken);
+    reply_after_batch(&take->batched, status);
+}
+
+/* If the take stands for certain, its reply is the last chance of what it has taken. */
+static void after_give_back(void *context, sdb_status status)
+{
+    struct take_request *take = context;
+    struct batched_request *batched = &take->batched;
+    struct api_request *request = batched->request;
+
+    if (status == SDB_OK) {
+        batched->out.buffer.size = 0;
+        write_text(&batched->out, take->type->empty_reply); /* it fits: the reply was longer */
+    } else {
+        SERVER_LOG(request->server, LEVEL_WARN, "cannot give back what a lost client has taken",
+                   LOG_TEXT("path", request->http->path), LOG_TEXT("error", sdb_errmsg()));
+    }
+    finish_take(take, sdb__outcome_is_unknown(status) ? status : SDB_OK);
+}
+
+static void submit_take(struct take_request *take)
+{
+    sdb__write_submit(take->batched.request->server, &take->batched.write);
+}
+
+static void deliver_or_give_back(struct take_request *take)
+{
+    if (!has_client_left(take)) {
+        finish_take(take, SDB_OK);
+        return;
+    }
+    take->batched.write =
+        (struct server_write){.run = run_give_back, .done = after_give_back, .context = take};
+    submit_take(take);
+}
+
+static void after_confirmation(struct http_request *http, enum http_event event)
+{
+    struct take_request *take = ((struct api_request *)http->user)->user;
+
+    (void)event;
+    sdb__http_watch(http, NULL);
+    take->next_step(take);
+}
+
+static void confirm_client(struct take_request *take, void (*next_step)(struct take_request *take))
+{
+    struct http_request *http = take->batched.request->http;
+
+    take->next_step = next_step;
+    if (sdb__http_confirm_client(http, HTTP_ANY_REPLY)) next_step(take);
+    else sdb__http_watch(http, after_confirmation);
+}
+
+/* After a quick commit, the first confirmation still holds. */
+static void after_take(void *context, sdb_status status)
+{
+    struct take_request *take = context;
+
+    if (status == SDB_OK && take->taken.size && !take->batched.request->idempotency_key)
+        confirm_client(take, deliver_or_give_back);
+    else
+        finish_take(take, status);
+}
+
+void sdb__api_take(struct api_request *request, const struct api_take_type *type)
+{
+    struct take_request *take = sdb__mem_alloc(request->server->allocator, sizeof *take);
+
+    if (!take) {
+        sdb__api_fail(request, SDB_NOMEM);
+        return;
+    }
+    init_batched(&take->batched, request);
+    take->batched.write.prepare = prepare_take;
+    take->batched.write.done = after_take;
+    take->batched.attempt.run = run_take;
+    take->type = type;
+    take->taken = (struct buffer){0};
+    request->user = take;
+    confirm_client(take, submit_take);
 }

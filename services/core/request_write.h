@@ -46,6 +46,26 @@ void sdb__api_write_or_decline(struct api_request *request,
                                void (*committed)(struct api_request *request),
                                void (*declined)(struct api_request *request));
 
+/* A write whose reply hands something over, such as messages, that would be lost with the reply. */
+struct api_take_type {
+    /*
+     * On the writer, as the `fn` of sdb__api_write. It takes nothing if request->must_take_nothing.
+     * It adds what `give_back` needs to `taken`, which is empty and has the database's allocator.
+     */
+    sdb_status (*take)(struct api_request *request, sdb_txn *txn, struct text_writer *out,
+                       struct buffer *taken);
+    /* On the writer, in a later commit: undoes the take as far as that is still safe. */
+    sdb_status (*give_back)(struct api_request *request, sdb_txn *txn, sdb_slice taken);
+    const char *empty_reply; /* replaces the reply after `give_back` */
+};
+
+/*
+ * sdb__api_write for such a write. It first confirms that the client is still there, and gives back
+ * what it took if the client has left by the end of the commit. With an Idempotency-Key it gives
+ * nothing back, because a retry gets the stored reply.
+ */
+void sdb__api_take(struct api_request *request, const struct api_take_type *type);
+
 /* Loop thread: marks the reply as a stored one. */
 void sdb__api_mark_replayed(struct api_request *request);
 

@@ -438,15 +438,8 @@ static void on_request(void *server, struct http_request *http)
 
 static void on_forwarded_request(void *server, struct http_request *http)
 {
+    if (strcmp(http->host, FORWARDED_HOST) == 0) sdb__http_enable_pings(http);
     receive_request(server, http, true);
-}
-
-void sdb__server_adopt_forwarded(sdb_server *server, struct net_stream *stream)
-{
-    struct http_server *forwarded = server->parts->router.forwarded;
-
-    if (forwarded) sdb__http_server_adopt(forwarded, stream);
-    else sdb__stream_abort(stream);
 }
 
 static void free_request(sdb_server *server, struct api_request *request)
@@ -482,6 +475,10 @@ static void on_finish(void *context, const struct http_request *http, int status
     struct api_request *request = http ? http->user : NULL;
     struct route_entry *entry = request && request->entry ? request->entry : &router->unmatched;
 
+    if (request && request->route && request->route->flags & ROUTE_UNRECORDED) {
+        free_request(server, request);
+        return;
+    }
     entry->replies[status / 100 < STATUS_CLASSES ? status / 100 : 0]++;
     if (!http) return;
     sdb__metrics_observe_latency(&router->latency, sdb__loop_now_ns(server->loop) - http->start_ns);
@@ -577,7 +574,9 @@ sdb_status sdb__router_init(sdb_server *server, const struct net_address *addres
                                            .max_head_bytes = FORWARDED_HEAD_MAX,
                                            .max_body_memory = PEER_BODY_MAX,
                                            .json_errors = true};
-    return sdb__http_server_open(server->loop, &options, &router->forwarded);
+    TRY(sdb__http_server_open(server->loop, &options, &router->forwarded));
+    sdb__leadership_check_requesters(server);
+    return SDB_OK;
 }
 
 void sdb__router_done(sdb_server *server)

@@ -281,6 +281,9 @@ void sdb__api_refuse_credentials(struct api_request *request, const char *messag
 sdb_status sdb__sql_pool_init(sdb_server *server);
 void sdb__sql_pool_done(sdb_server *server);
 
+/* Has the server of forwarded requests check that their senders are still there. */
+void sdb__leadership_check_requesters(sdb_server *server);
+
 /* Collects the routes of the running services, and starts to listen. */
 sdb_status sdb__router_init(sdb_server *server, const struct net_address *address);
 /* Calls api_request.revoked for the unfinished requests of a token. */

@@ -243,7 +243,8 @@ static void tick(sdb_lock_table *table)
 
 static void extend_lease(sdb_lock_table *table, struct lock_entry *holder, uint64_t request)
 {
-    holder->request = 0;
+    /* After another request the client may know of the grant, so it cannot be abandoned. */
+    if (holder->request != request) holder->request = 0;
     set_deadline(table, holder, holder->record.ttl_ms);
     reply(table, request, SDB_OK, holder);
 }

@@ -6,6 +6,8 @@
  * proves that no other leader had loaded the table when the request arrived. A later leader
  * therefore starts the lease again after the time from which the client counts.
  *
+ * A grant is sent only to a client that is confirmed to be there. Otherwise the lock passes on.
+ *
  * A restored database cannot know the last token of the history that was undone. Its tokens start
  * above the time of the restore in microseconds, which no earlier history has counted up to.
  */
@@ -45,7 +47,7 @@ struct lock_call {
     sdb_lock_reply reply;
     struct durable_wait wait;
     bool keeps_place;
-    bool has_left; /* it was queued, and its client has gone */
+    bool has_left; /* it was queued or granted, and its client has gone */
     struct net_timer leave_timer;
 };
 
@@ -110,7 +112,10 @@ static void abandon(struct lock_call *call)
     if (call->request->is_revoked)
         sdb__api_error(call->request, 401, SDB_DENIED, "the token was revoked");
     else
-        sdb__api_error(call->request, 503, SDB_CANCELLED, "the client has closed the connection");
+        sdb__api_error(call->request, 503, SDB_CANCELLED, "%s",
+                       call->request->is_forwarded
+                           ? "the wait has ended, because the leader lost contact with the client"
+                           : "the client has closed the connection");
 }
 
 /* However long the commit has taken, the holder gets a full lease. This changes no record. */
@@ -130,11 +135,8 @@ static void restart_lease(const struct lock_call *call)
     (void)status;
 }
 
-static void on_committed(void *context, sdb_status status)
+static void finish_call(struct lock_call *call, sdb_status status)
 {
-    struct lock_call *call = context;
-
-    if (status == SDB_OK && !call->has_left) restart_lease(call);
     if (call->has_left)
         abandon(call);
     else if (status != SDB_OK)
@@ -142,6 +144,37 @@ static void on_committed(void *context, sdb_status status)
     else
         send_reply(call);
     free_call(call);
+}
+
+static void finish_grant(struct lock_call *call)
+{
+    call->has_left |= sdb__http_client_has_left(call->request->http);
+    finish_call(call, SDB_OK);
+}
+
+static void after_confirmation(struct http_request *http, enum http_event event)
+{
+    struct lock_call *call = ((struct api_request *)http->user)->user;
+
+    if (event == HTTP_CONFIRMED) restart_lease(call);
+    finish_grant(call);
+}
+
+static void on_committed(void *context, sdb_status status)
+{
+    struct lock_call *call = context;
+    struct api_request *request = call->request;
+    const bool is_live = status == SDB_OK && !call->has_left;
+
+    if (is_live) restart_lease(call);
+    if (!is_live || call->type != SDB_LOCK_ACQUIRE || call->reply.status != SDB_OK) {
+        finish_call(call, status);
+    } else if (sdb__http_confirm_client(request->http, HTTP_SMALL_REPLY)) {
+        finish_grant(call);
+    } else {
+        request->user = call;
+        sdb__http_watch(request->http, after_confirmation);
+    }
 }
 
 static sdb_status step(struct lock_service *service, sdb_lock_event *event)
@@ -225,6 +258,7 @@ void sdb__lock_submit(struct api_request *request, sdb_lock_event *event)
     } else if (sdb_table_get(service->unanswered, key_of(&event->request))) {
         request->user = call;
         request->revoked = on_client_gone;
+        sdb__http_mark_wait(request->http);
         sdb__http_watch(request->http, on_http_event);
         if (sdb__http_has_hung_up(request->http)) on_client_gone(request);
     }

@@ -3,6 +3,7 @@
 #ifndef SDB_SERVICES_CLUSTER_MEMBERS_CLUSTER_H
 #define SDB_SERVICES_CLUSTER_MEMBERS_CLUSTER_H
 
+#include "engine/net/http_parser.h"
 #include "services/core/api.h"
 #include "services/core/leadership.h"
 #include "services/core/metrics.h"
@@ -18,6 +19,26 @@ sdb_status sdb__cluster_find_member(const struct node_member *members, size_t co
 
 /* The rest is private to services/cluster/members. */
 
+#define CLUSTER_PROBE_PATH "/peer/probe"
+
+/* What is known of the path to the current leader. */
+struct forward_probe {
+    struct net_timer timer;       /* the end of the running probe, or else the next one */
+    struct peer_connection *dial; /* until it has a stream */
+    struct net_stream *stream;
+    uint64_t started_ns;
+    size_t examined;
+    int status; /* 0 until the head of the reply has arrived */
+    struct http_body body;
+
+    bool is_old_release;       /* the leader lacks the route */
+    unsigned since_request;    /* probes that have only opened a stream */
+    uint64_t ping_interval_ms; /* the leader's; 0 if it is not known to ping */
+    unsigned failures;         /* in a row */
+    uint64_t failing_since_ns;
+    char problem[320]; /* or "" */
+};
+
 struct forwarder {
     struct list_link forwards; /* every request that is being forwarded */
     struct list_link idle;    /* connections to the leader, the most recently used last */
@@ -29,6 +50,9 @@ struct forwarder {
     struct net_timer probe_timer;
     struct durable_wait probe;
     bool is_probing;
+
+    struct net_timer silence_timer; /* ticks while there are requests */
+    struct forward_probe path;
 
     struct metric forwarded, retries;
 };
@@ -126,7 +150,7 @@ sdb_status sdb__cluster_load_accepted_secret(sdb_server *server, char room[PEER_
 /* Passes the node's current state on to the server. A node's callback must call it first. */
 void sdb__cluster_refresh(struct cluster *cluster);
 
-/* cluster_forward.c */
+/* cluster_forward.c and cluster_forward_watch.c */
 
 void sdb__forwarder_init(struct cluster *cluster);
 /* replicator.forward and replicator.call. */
@@ -147,6 +171,19 @@ const char *sdb__cluster_staleness(void *cluster);
 const char *sdb__cluster_problem_reason(unsigned problem);
 /* Explains this node's reason, if its problem is the cause; else NULL. It may have addresses. */
 const char *sdb__cluster_problem_message(struct cluster *cluster, const char *reason);
+
+/* cluster_forward_probe.c */
+
+/*
+ * Why this node cannot forward to the leader, for an operator; valid until the next callback. It is
+ * NULL if forwarding works, if this node leads, and if no leader is known.
+ */
+const char *sdb__forwarder_problem(struct cluster *cluster);
+/* Forgets the previous leader, and starts to probe the forwarder's current one. */
+void sdb__forward_probe_restart(struct cluster *cluster);
+void sdb__forward_probe_stop(struct cluster *cluster);
+/* The handler of CLUSTER_PROBE_PATH. */
+void sdb__forward_probe_reply(struct api_request *request);
 
 /* cluster_release_probe.c */
 

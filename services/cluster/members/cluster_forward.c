@@ -8,55 +8,21 @@
  *
  * A request is tried again only if it is certain to have changed nothing: it was not sent, or the
  * reply was 421, or it is a GET. Once it has been sent, any other failure has an unknown outcome.
+ *
+ * The leader pings a stream while it owes a reply (http_presence.h). So each end notices a dead
+ * stream, even while heartbeats pass.
  */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/net/http_parser.h"
-#include "services/cluster/members/cluster.h"
+#include "services/cluster/members/cluster_forward.h"
 
-#define FIRST_PAUSE_NS NET_MS
 #define MAX_PAUSE_NS (200 * NET_MS)
 #define IDLE_NS (30 * NET_SECOND)
 
 enum { MAX_CONNECTIONS = 2048 };
-
-/* A stream to the leader. */
-struct upstream {
-    struct list_link link; /* in the idle list, while `forward` is NULL */
-    struct cluster *cluster;
-    struct forward *forward;
-    uint64_t node_id;
-    struct peer_connection *dial; /* until it has a stream */
-    struct net_stream *stream;
-    struct net_timer idle_timer;
-};
-
-struct forward {
-    struct list_link link;
-    struct cluster *cluster;
-    struct api_request *request; /* exactly one of these two is set */
-    struct leader_call *call;
-    uint64_t deadline_ns, pause_ns;
-    /* Without an upstream, the next attempt. With one, the end of waiting for it. */
-    struct net_timer timer;
-    struct upstream *upstream;
-    bool has_hung_up;
-
-    /* The reply. */
-    size_t examined;
-    int status; /* 0 until the head has arrived */
-    bool is_reusable, is_relaying;
-    struct http_body body;
-    struct text_writer collected; /* for a call */
-};
-
-static struct net_loop *loop_of(const struct cluster *cluster)
-{
-    return cluster->server->loop;
-}
 
 /* ---- streams ------------------------------------------------------------------------------ */
 
@@ -81,7 +47,7 @@ static void close_idle(void *upstream)
     close_upstream(upstream);
 }
 
-static void close_all_idle(struct forwarder *forwarder)
+void sdb__forwarder_close_idle(struct forwarder *forwarder)
 {
     for (struct list_link *link; (link = link_pop(&forwarder->idle)) != NULL;)
         close_upstream(CONTAINER_OF(link, struct upstream, link));
@@ -156,11 +122,37 @@ static void try_later(struct forward *forward)
     }
 }
 
-/* The leader will not answer on this stream. */
-static void give_up_on_stream(struct forward *forward, bool was_sent)
+/*
+ * A leader that does not ping keeps a request until it sees the stream end. A reset is sent once,
+ * but a FIN until it arrives. However, a FIN would also deliver a request that is still on its way.
+ */
+static bool should_end_with_fin(const struct forward *forward)
+{
+    struct cluster *cluster = forward->cluster;
+    const uint64_t age_ms = (sdb__loop_now_ns(loop_of(cluster)) - forward->sent_ns) / NET_MS;
+    const struct node_member *members;
+    size_t count;
+
+    if (forward->status || forward->has_pings || cluster->forwarder.is_stopped ||
+        sdb__stream_queued(forward->upstream->stream) || MUTANT(forwarded_work_outlives_requester))
+        return false;
+    members = sdb__node_members(cluster->node, &count);
+    for (size_t i = 0; i < count; i++)
+        if (members[i].peer.id == forward->upstream->node_id) return members[i].silence_ms < age_ms;
+    return false;
+}
+
+void sdb__forward_give_up(struct forward *forward, bool was_sent)
 {
     const bool is_read = forward->request && forward->request->route->method[0] == 'G';
+    struct net_stream *stream = forward->upstream ? forward->upstream->stream : NULL;
 
+    if (stream && should_end_with_fin(forward)) {
+        sdb__stream_set_ack_timeout(stream, 0);
+        sdb__stream_set_handler(stream, NULL, NULL);
+        sdb__stream_close_idle(stream);
+        forward->upstream->stream = NULL;
+    }
     if (forward->upstream) close_upstream(forward->upstream);
     if (!was_sent || forward->status == HTTP_NOT_LEADER ||
         (!forward->is_relaying && (is_read || MUTANT(cluster_repeats_sent_write)))) {
@@ -215,7 +207,20 @@ static const char *copy_headers(struct http_request *http, const struct http_hea
     return type;
 }
 
-/* Returns the bytes consumed, or SIZE_MAX if the reply is malformed. */
+/* After a confirmation the leader may give the request something, so its reply must be awaited. */
+static void answer_ping(struct forward *forward, bool is_confirmation)
+{
+    const struct cluster *cluster = forward->cluster;
+
+    sdb__stream_write(forward->upstream->stream, HTTP_PING_ANSWER, sizeof HTTP_PING_ANSWER - 1);
+    forward->has_pings = true;
+    forward->examined = 0;
+    if (is_confirmation)
+        forward->promised_ns =
+            sdb__loop_now_ns(loop_of(cluster)) + cluster->election_timeout_ms * NET_MS;
+}
+
+/* Reads a ping or the head. Returns the bytes consumed, or SIZE_MAX if they are malformed. */
 static size_t read_head(struct forward *forward, uint8_t *data, size_t size)
 {
     static const struct http_limits limits = {HTTP_DEFAULT_MAX_TARGET, HTTP_DEFAULT_MAX_HEAD};
@@ -223,6 +228,10 @@ static size_t read_head(struct forward *forward, uint8_t *data, size_t size)
     const int result = sdb__http_parse_response(data, size, &limits, &forward->examined, &head);
 
     if (result == HTTP_INCOMPLETE) return 0;
+    if (result == HTTP_COMPLETE && head.status == HTTP_PING_STATUS) {
+        answer_ping(forward, head.field_count != 0);
+        return head.size;
+    }
     if (result != HTTP_COMPLETE || head.status < 200) return SIZE_MAX;
     forward->status = head.status;
     forward->body = sdb__http_response_body(&head, false);
@@ -248,10 +257,11 @@ static size_t read_body(struct forward *forward, const uint8_t *data, size_t siz
         if (!forward->is_relaying)
             sdb__write_bytes(&forward->collected, data + at, piece);
         else if (piece && !sdb__http_write(forward->request->http, data + at, piece))
-            sdb__stream_pause(forward->upstream->stream);
+            forward->is_paused = true;
         at += used;
         piece = 0;
     }
+    if (forward->is_paused) sdb__stream_pause(forward->upstream->stream);
     return at;
 }
 
@@ -280,11 +290,16 @@ static size_t on_data(void *context, uint8_t *data, size_t size)
         close_upstream(upstream);
         return size;
     }
-    if (!forward->status) at = read_head(forward, data, size);
-    if (at != SIZE_MAX && !forward->status) return 0;
+    forward->silent_ticks = 0;
+    while (!forward->status && at != SIZE_MAX) {
+        const size_t used = at < size ? read_head(forward, data + at, size - at) : 0;
+
+        if (!used) return at;
+        at = used == SIZE_MAX ? used : at + used;
+    }
     if (at != SIZE_MAX) at += read_body(forward, data + at, size - at);
     if (at == SIZE_MAX || forward->body.state == BODY_INVALID) {
-        give_up_on_stream(forward, true);
+        sdb__forward_give_up(forward, true);
         return size;
     }
     if (forward->body.state == BODY_DONE) {
@@ -301,15 +316,19 @@ static void on_eof(void *context)
 {
     struct upstream *upstream = context;
 
-    if (upstream->forward) give_up_on_stream(upstream->forward, true);
+    if (upstream->forward) sdb__forward_give_up(upstream->forward, true);
     else close_upstream(upstream);
 }
 
 static void on_closed(void *context, sdb_status status)
 {
-    (void)status;
-    ((struct upstream *)context)->stream = NULL;
-    on_eof(context);
+    struct upstream *upstream = context;
+
+    upstream->stream = NULL;
+    /* What has broken this stream may have broken the pooled ones too. */
+    if (upstream->forward && !upstream->forward->has_hung_up && status != SDB_OK)
+        sdb__forwarder_close_idle(&upstream->cluster->forwarder);
+    on_eof(upstream);
 }
 
 /* ---- the request -------------------------------------------------------------------------- */
@@ -317,6 +336,13 @@ static void on_closed(void *context, sdb_status status)
 static void send_text(struct net_stream *stream, const char *text)
 {
     sdb__stream_write(stream, text, strlen(text));
+}
+
+/* The answer tells this from a stream that was given up, if a proxy turns resets into FINs. */
+static void pass_on_hangup(struct net_stream *stream)
+{
+    send_text(stream, HTTP_PING_ANSWER);
+    sdb__stream_shutdown(stream);
 }
 
 static void send_request(struct forward *forward)
@@ -335,7 +361,7 @@ static void send_request(struct forward *forward)
         send_text(stream, "?");
         send_text(stream, http->query);
     }
-    send_text(stream, " HTTP/1.1\r\nhost: leader\r\n");
+    send_text(stream, " HTTP/1.1\r\nhost: " FORWARDED_HOST "\r\n");
     for (size_t i = 0; http && i < http->header_count; i++) {
         if (is_hop_header(http->headers[i].name)) continue;
         send_text(stream, http->headers[i].name);
@@ -346,7 +372,13 @@ static void send_request(struct forward *forward)
     (void)snprintf(length, sizeof length, "content-length: %zu\r\n\r\n", body.size);
     send_text(stream, length);
     if (body.size) sdb__stream_write(stream, body.data, body.size);
-    if (forward->has_hung_up) sdb__stream_shutdown(stream);
+    if (forward->has_hung_up) pass_on_hangup(stream);
+    forward->sent_ns = sdb__loop_now_ns(loop_of(forward->cluster));
+    forward->silent_ticks = 0;
+    forward->has_pings = forwarder->path.ping_interval_ms != 0;
+    if (!forwarder->silence_timer.active)
+        sdb__timer_start(loop_of(forward->cluster), &forwarder->silence_timer,
+                         silence_tick_ns(forward->cluster));
     if (!forwarder->probe_timer.active && !forwarder->is_probing)
         sdb__timer_start(loop_of(forward->cluster), &forwarder->probe_timer,
                          forward->cluster->election_timeout_ms * NET_MS);
@@ -364,10 +396,16 @@ static void on_dialed(void *context, struct net_stream *stream, enum peer_loss l
     upstream->dial = NULL;
     upstream->stream = stream;
     if (!stream) {
-        give_up_on_stream(upstream->forward, false);
+        sdb__forward_give_up(upstream->forward, false);
         return;
     }
     sdb__stream_set_handler(stream, &handler, upstream);
+    if (!MUTANT(forwarded_work_outlives_requester)) {
+        const uint64_t timeout_ns = sdb__server_max_silence_ns(upstream->cluster->server);
+
+        sdb__stream_keep_alive(stream, timeout_ns);
+        sdb__stream_set_ack_timeout(stream, timeout_ns);
+    }
     send_request(upstream->forward);
 }
 
@@ -421,17 +459,29 @@ static void attempt(struct forward *forward)
         sdb__timer_start(loop_of(cluster), &forward->timer, forward->deadline_ns - now_ns);
 }
 
+static bool is_abandoned(const struct forward *forward)
+{
+    const struct leader_call *call = forward->call;
+
+    if (forward->request) return sdb__http_client_has_left(forward->request->http);
+    return call->is_abandoned && call->is_abandoned(call->context);
+}
+
 static void on_timer(void *context)
 {
     struct forward *forward = context;
     struct cluster *cluster = forward->cluster;
     struct api_request *request = forward->request;
+    const uint64_t now_ns = sdb__loop_now_ns(loop_of(cluster));
 
-    if (forward->upstream) {
-        give_up_on_stream(forward, forward->upstream->stream != NULL);
-    } else if (cluster->forwarder.is_stopped ||
-               sdb__loop_now_ns(loop_of(cluster)) >= forward->deadline_ns) {
+    if (forward->upstream && forward->upstream->stream && now_ns < forward->promised_ns) {
+        sdb__timer_start(loop_of(cluster), &forward->timer, forward->promised_ns - now_ns);
+    } else if (forward->upstream) {
+        sdb__forward_give_up(forward, forward->upstream->stream != NULL);
+    } else if (cluster->forwarder.is_stopped || now_ns >= forward->deadline_ns) {
         try_later(forward);
+    } else if (is_abandoned(forward)) {
+        fail_forward(forward, SDB_CANCELLED, "not committed: the client has closed the connection");
     } else if (!sdb__server_is_leader(cluster->server)) {
         attempt(forward);
     } else if (request) {
@@ -453,8 +503,9 @@ static void on_client_event(struct http_request *http, enum http_event event)
         sdb__http_abort(http);
     } else if (event == HTTP_HANGUP) {
         forward->has_hung_up = true;
-        if (stream) sdb__stream_shutdown(stream);
+        if (stream) pass_on_hangup(stream);
     } else if (stream) {
+        forward->is_paused = false;
         sdb__stream_resume(stream);
     }
 }
@@ -493,6 +544,7 @@ void sdb__forward_request(void *cluster, struct api_request *request)
         return;
     }
     forward->request = request;
+    forward->has_hung_up = sdb__http_has_hung_up(request->http);
     request->user = forward;
     sdb__http_watch(request->http, on_client_event);
 }
@@ -507,97 +559,4 @@ sdb_status sdb__forward_call(void *cluster, struct leader_call *call)
     if (!forward) return FAIL(SDB_NOMEM, "out of memory for a forwarded command");
     forward->call = call;
     return SDB_OK;
-}
-
-/* ---- changes of the leader ---------------------------------------------------------------- */
-
-/* Requests that were sent get `grace_ns` for their reply, and the others try again at once. */
-static void expire_attempts(struct cluster *cluster, uint64_t kept_leader, uint64_t grace_ns)
-{
-    struct list_link *list = &cluster->forwarder.forwards;
-
-    for (struct list_link *link = list->next; link != list; link = link->next) {
-        struct forward *forward = CONTAINER_OF(link, struct forward, link);
-        const struct upstream *upstream = forward->upstream;
-
-        forward->pause_ns = FIRST_PAUSE_NS;
-        if (upstream && upstream->node_id == kept_leader) {
-            if (upstream->stream) sdb__timer_stop(loop_of(cluster), &forward->timer);
-        } else if (!upstream || !upstream->stream) {
-            sdb__timer_start(loop_of(cluster), &forward->timer, 0);
-        } else if (!forward->timer.active) {
-            sdb__timer_start(loop_of(cluster), &forward->timer, grace_ns);
-        }
-    }
-}
-
-/* A leader that has handed over still answers the requests that it has. */
-void sdb__forwarder_refresh(struct cluster *cluster)
-{
-    struct forwarder *forwarder = &cluster->forwarder;
-    const uint64_t leader = sdb__node_status(cluster->node)->leader;
-
-    if (leader != forwarder->leader) close_all_idle(forwarder);
-    forwarder->leader = leader;
-    expire_attempts(cluster, leader, cluster->election_timeout_ms * NET_MS);
-}
-
-static void after_probe(void *context, sdb_status status)
-{
-    struct cluster *cluster = context;
-    struct forwarder *forwarder = &cluster->forwarder;
-
-    forwarder->is_probing = false;
-    if (forwarder->is_stopped) return;
-    if (status != SDB_OK) {
-        close_all_idle(forwarder);
-        expire_attempts(cluster, 0, 0);
-    }
-    sdb__timer_start(loop_of(cluster), &forwarder->probe_timer,
-                     cluster->election_timeout_ms * NET_MS);
-}
-
-/* A learner starts no election, so it would otherwise never notice that the leader is gone. */
-static void probe_leader(void *context)
-{
-    struct cluster *cluster = context;
-
-    if (link_is_alone(&cluster->forwarder.forwards)) return;
-    cluster->forwarder.is_probing = true;
-    sdb__read_barrier(cluster->server, &cluster->forwarder.probe);
-}
-
-static void on_accepted(void *context, const struct peer_node *from, struct net_stream *stream)
-{
-    (void)from;
-    sdb__server_adopt_forwarded(((struct cluster *)context)->server, stream);
-}
-
-void sdb__forwarder_init(struct cluster *cluster)
-{
-    struct forwarder *forwarder = &cluster->forwarder;
-    const struct peer_channel_options options = {.accepted = on_accepted, .context = cluster};
-
-    forwarder->probe_timer = (struct net_timer){.run = probe_leader, .context = cluster};
-    forwarder->probe = (struct durable_wait){.done = after_probe, .context = cluster};
-    sdb__peer_open_channel(cluster->peers, PEER_CHANNEL_HTTP, &options);
-    sdb__metric_register(cluster->server, &forwarder->forwarded, METRIC_COUNTER,
-                         "sdb_cluster_forwarded_total", "Requests that needed another leader.");
-    sdb__metric_register(cluster->server, &forwarder->retries, METRIC_COUNTER,
-                         "sdb_cluster_forward_retries_total",
-                         "Attempts to forward that did not reach a leader.");
-}
-
-void sdb__forwarder_stop(struct cluster *cluster)
-{
-    struct forwarder *forwarder = &cluster->forwarder;
-
-    forwarder->is_stopped = true;
-    sdb__timer_stop(loop_of(cluster), &forwarder->probe_timer);
-    for (struct list_link *link; (link = link_pop(&forwarder->forwards)) != NULL;) {
-        struct forward *forward = CONTAINER_OF(link, struct forward, link);
-
-        give_up_on_stream(forward, forward->upstream && forward->upstream->stream);
-    }
-    close_all_idle(forwarder);
 }

@@ -308,5 +308,7 @@ const struct route sdb__cluster_routes[] = {
      .body = {CONTENT_JSON, OBJECT(TEXT("to"))}, .reply = {CONTENT_JSON, OBJECT(TEXT("leader"))}},
     {"GET", CLUSTER_LEVELS_PATH, SDB_ROLE_ADMIN, ROUTE_PEER | ROUTE_LOCAL, confirm_route, NULL,
      .summary = "For other members: this node states its format level", .status = 204},
+    {"GET", CLUSTER_PROBE_PATH, SDB_ROLE_ADMIN, ROUTE_PEER | ROUTE_LOCAL | ROUTE_UNRECORDED,
+     sdb__forward_probe_reply, NULL, .summary = "For other members: shows that forwarding works"},
     {.method = NULL},
 };

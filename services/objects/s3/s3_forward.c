@@ -8,6 +8,7 @@
 #include "engine/net/http_parser.h"
 #include "engine/net/http_writer.h"
 #include "services/cluster/node/node.h"
+#include "services/core/leadership.h"
 #include "services/objects/s3/s3_api.h"
 
 #define CHECK_INTERVAL_NS (2 * NET_SECOND)
@@ -129,6 +130,7 @@ static void on_dialed(void *forward, struct net_stream *stream, enum peer_loss l
         return;
     }
     sdb__stream_set_handler(stream, &handler, f);
+    sdb__stream_keep_alive(stream, sdb__server_max_silence_ns(r->service->server));
     sdb__stream_set_input_limit(stream, MAX_REPLY_BYTES);
     sdb__stream_write(stream, r->out.buffer.data, r->out.buffer.size);
     sdb__http_stream_body(r->http, INT64_MAX, on_piece, after_body);
@@ -186,10 +188,13 @@ void sdb__s3api_forward(struct s3api_request *r)
     if (status != SDB_OK) sdb__s3api_reply(r, status);
 }
 
-static void on_accepted(void *service, const struct peer_node *from, struct net_stream *stream)
+static void on_accepted(void *context, const struct peer_node *from, struct net_stream *stream)
 {
+    struct s3_service *service = context;
+
     (void)from;
-    sdb__http_server_adopt(((struct s3_service *)service)->peer_listener, stream);
+    sdb__stream_keep_alive(stream, sdb__server_max_silence_ns(service->server));
+    sdb__http_server_adopt(service->peer_listener, stream);
 }
 
 void sdb__s3api_forwarding_start(struct s3_service *service)

@@ -23,6 +23,7 @@ struct resp_blocked {
     struct list_link link;
     struct resp_connection *connection;
     struct net_timer timeout;
+    uint64_t start_ns;
     bool writes;
     bool is_over;   /* the next null reply is final */
     bool fails;     /* an error replaces that reply */
@@ -79,6 +80,16 @@ bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice repl
     connection->blocked = NULL;
     metric_add(&service->blocked_count, -1);
     return false;
+}
+
+/* A client may send a command, half-close, and read the reply to its first attempt. */
+bool sdb__resp_is_abandoned(const struct resp_connection *connection)
+{
+    const struct resp_blocked *blocked = connection->blocked;
+    const uint64_t now_ns = sdb__loop_now_ns(connection->service->server->loop);
+
+    if (!blocked || (connection->stream && !connection->has_hung_up)) return false;
+    return blocked->tried_commit != UINT64_MAX || now_ns - blocked->start_ns > HTTP_HALF_CLOSE_NS;
 }
 
 static bool has_running_attempt(const struct resp_connection *connection)
@@ -247,7 +258,8 @@ static sdb_status add_blocked(struct resp_call *call, sdb_slice command)
     *blocked = (struct resp_blocked){
         .connection = c, .timeout = {.run = on_block_timeout, .context = c},
         .writes = call->command->flags & RESP_WRITE, .is_over = c->has_hung_up,
-        .tried_commit = UINT64_MAX, .size = command.size};
+        .start_ns = sdb__loop_now_ns(service->server->loop), .tried_commit = UINT64_MAX,
+        .size = command.size};
     memcpy(blocked->space, space, strlen(space) + 1);
     memcpy(blocked->command, command.data, command.size);
     link_append(&service->blocked, &blocked->link);

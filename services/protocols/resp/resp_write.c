@@ -11,6 +11,7 @@
  *               keyspace, replies, published messages
  *
  * The message of a scoped token has version 2, and its watches begin with the token's id as a u64.
+ * A blocking command has the flag IS_BLOCKING, and runs only if its sender still waits for it.
  * A result with a failed status has the error message in place of the replies. Pipelined commands
  * stop when their replies are large or they have taken long, and the rest is submitted when the
  * client has read the replies.
@@ -27,7 +28,7 @@
 
 enum { MESSAGE_VERSION = 1, SCOPED_VERSION = 2, MESSAGE_HEAD = 7, TOKEN_ID_SIZE = 8 };
 enum { RESULT_HEAD = 13 };
-enum { IS_RESP3 = 1, IS_BLOCK = 2 };
+enum { IS_RESP3 = 1, IS_BLOCK = 2, IS_BLOCKING = 4 };
 
 struct resp_write {
     struct resp_service *service;
@@ -39,6 +40,7 @@ struct resp_write {
     struct credential credential;
     sdb_slice watches, commands; /* in `message` */
     bool has_killed_script; /* so it must not run again */
+    bool is_abandoned;      /* as of the start of its attempt */
     struct buffer result;
     size_t size;
     uint8_t message[];
@@ -137,6 +139,7 @@ static sdb_status run_write(void *context, sdb_txn *txn)
                                    "it have changed nothing");
     if (write->connection && write->connection->is_revoked)
         return FAIL(SDB_DENIED, "the token was revoked");
+    if (write->is_abandoned) return FAIL(SDB_CANCELLED, "the client has left");
     writer->sender = write->connection;
     status = run_write_commands(write, &call);
     writer->sender = NULL;
@@ -147,8 +150,19 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     return status;
 }
 
+static bool check_abandoned(void *context)
+{
+    struct resp_write *write = context;
+
+    write->is_abandoned = write->message[1] & IS_BLOCKING &&
+                          (write->request ? sdb__http_client_has_left(write->request->http)
+                                          : sdb__resp_is_abandoned(write->connection));
+    return write->is_abandoned;
+}
+
 static void prepare_resp_write(void *context)
 {
+    (void)check_abandoned(context);
     sdb__resp_before_write(((struct resp_write *)context)->service);
 }
 
@@ -223,6 +237,11 @@ static void finish_write(void *context, sdb_status status, sdb_slice result)
     struct resp_write *write = context;
     struct resp_connection *c = write->connection;
 
+    if (status != SDB_OK && write->is_abandoned) {
+        sdb__resp_drop_write(c);
+        sdb__resp_unblock(c);
+        return;
+    }
     if (status == SDB_OK) status = take_result(write, result);
     if (status != SDB_OK) report_failure(write, status);
     if (write->message[1] & IS_BLOCK) sdb__resp_discard(c);
@@ -278,7 +297,8 @@ static struct resp_write *new_write(struct resp_service *service, size_t size,
     *write = (struct resp_write){
         .service = service,
         .local = {.prepare = prepare_resp_write, .run = run_write, .done = done, .context = write},
-        .remote = {.path = PEER_PATH, .done = after_remote_write, .context = write},
+        .remote = {.path = PEER_PATH, .done = after_remote_write, .is_abandoned = check_abandoned,
+                   .context = write},
         .size = size};
     return write;
 }
@@ -319,7 +339,8 @@ sdb_status sdb__resp_start_write(struct resp_connection *connection, sdb_slice c
     if (!write) return FAIL(SDB_NOMEM, "out of memory for a command");
     to = write->message;
     *to++ = token_size ? SCOPED_VERSION : MESSAGE_VERSION;
-    *to++ = (uint8_t)((connection->is_resp3 ? IS_RESP3 : 0) | (is_block ? IS_BLOCK : 0));
+    *to++ = (uint8_t)((connection->is_resp3 ? IS_RESP3 : 0) | (is_block ? IS_BLOCK : 0) |
+                      (connection->blocked ? IS_BLOCKING : 0));
     *to++ = (uint8_t)space_size;
     put_u32(to, (uint32_t)(token_size + watches_size));
     to = mempcpy(to + 4, space, space_size);
@@ -342,7 +363,7 @@ static void reply_to_peer(struct resp_write *write, sdb_status status)
 {
     const char *message = sdb_errmsg();
 
-    if (status == SDB_READONLY)
+    if (status == SDB_READONLY || write->is_abandoned) /* a sender that was only slow retries */
         sdb__api_reroute(write->request);
     else if (status != SDB_OK &&
              set_result(write, status, 0, "", (sdb_slice){message, strlen(message)}) != SDB_OK)
@@ -360,6 +381,15 @@ static void after_peer_write(void *context, sdb_status status)
     reply_to_peer(write, status);
 }
 
+static void submit_confirmed(struct http_request *http, enum http_event event)
+{
+    const struct api_request *request = http->user;
+
+    (void)event;
+    sdb__http_watch(http, NULL);
+    sdb__write_submit(request->server, &((struct resp_write *)request->user)->local);
+}
+
 static void write_for_peer(struct api_request *request)
 {
     const struct http_request *http = request->http;
@@ -373,10 +403,14 @@ static void write_for_peer(struct api_request *request)
     write->request = request;
     if (http->body_size) memcpy(write->message, http->body, http->body_size);
     status = locate_parts(write);
-    if (status == SDB_OK)
-        sdb__write_submit(request->server, &write->local);
-    else
+    request->user = write;
+    if (status != SDB_OK)
         reply_to_peer(write, status);
+    else if (write->message[1] & IS_BLOCKING &&
+             !sdb__http_confirm_client(request->http, HTTP_ANY_REPLY))
+        sdb__http_watch(request->http, submit_confirmed);
+    else
+        sdb__write_submit(request->server, &write->local);
 }
 
 const struct route sdb__resp_routes[] = {

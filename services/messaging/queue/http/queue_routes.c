@@ -28,6 +28,7 @@ struct queue_call {
     struct arena arena;
     sdb_mq_batch batch;
     struct json body;
+    struct buffer *undo; /* of a receive */
 };
 
 static sdb_status parse_body(const struct api_request *request, struct json *out_body)
@@ -39,11 +40,11 @@ static sdb_status parse_body(const struct api_request *request, struct json *out
 }
 
 static sdb_status run_action(const struct api_request *request, sdb_txn *txn,
-                             struct text_writer *out)
+                             struct text_writer *out, struct buffer *undo)
 {
     struct queue_call call = {request, request->route->argument, out,
                               .arena.allocator = out->allocator,
-                              .batch.arena.allocator = out->allocator};
+                              .batch.arena.allocator = out->allocator, .undo = undo};
     sdb_status status;
 
     TRY(parse_body(request, &call.body));
@@ -62,17 +63,17 @@ static sdb_status run_in_write(struct api_request *request, sdb_txn *txn, struct
 
     if (action->open_flags & MQ_CREATE)
         TRY(sdb__write_keyspace(request->server, MQ_KEYSPACE, &keyspace));
-    return run_action(request, txn, out);
+    return run_action(request, txn, out, NULL);
 }
 
-void sdb__queue_write(struct api_request *request)
+static void handle_write(struct api_request *request)
 {
     sdb__api_write(request, run_in_write, NULL);
 }
 
 static sdb_status run_in_job(struct api_job *job)
 {
-    return run_action(job->request, job->txn, &job->out);
+    return run_action(job->request, job->txn, &job->out, NULL);
 }
 
 static sdb_status step_job(struct api_job *job)
@@ -326,9 +327,31 @@ static sdb_status receive_messages(struct mq *mq, void *context)
     struct receive_options options;
 
     TRY(parse_receive(call->request->http, &options));
-    TRY(sdb__mq_receive(mq, options.max, options.visibility_ms, &call->batch));
+    mq->undo = call->undo;
+    if (!call->request->must_take_nothing)
+        TRY(sdb__mq_receive(mq, options.max, options.visibility_ms, &call->batch));
     write_messages(call, false);
     return SDB_OK;
+}
+
+static sdb_status take_messages(struct api_request *request, sdb_txn *txn, struct text_writer *out,
+                                struct buffer *taken)
+{
+    return run_action(request, txn, out, taken);
+}
+
+static sdb_status give_back_messages(struct api_request *request, sdb_txn *txn, sdb_slice taken)
+{
+    return sdb__mq_with(request->server->db, txn, queue_name_of(request), 0, sdb__mq_give_back,
+                        &taken);
+}
+
+void sdb__queue_receive(struct api_request *request)
+{
+    static const struct api_take_type type = {take_messages, give_back_messages,
+                                              QUEUE_NO_MESSAGES "\n"};
+
+    sdb__api_take(request, &type);
 }
 
 static void handle_receive(struct api_request *request)
@@ -435,7 +458,7 @@ static sdb_status purge_messages(struct mq *mq, void *context)
 
 #define QUEUE "/v1/queues/{queue}"
 #define IN_BATCH(...)                                                                              \
-    SDB_ROLE_WRITE, ROUTE_WRITE_BATCH, sdb__queue_write,                                           \
+    SDB_ROLE_WRITE, ROUTE_WRITE_BATCH, handle_write,                                               \
         &(const struct queue_action){.run = __VA_ARGS__}
 #define ON_WORKER(role, fn, which)                                                                 \
     (role), 0, sdb__api_job_handle,                                                                \

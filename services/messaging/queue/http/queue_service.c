@@ -4,6 +4,9 @@
  *
  * The polls of a queue wait in FIFO order, and only as many are woken as there are messages for.
  * No more are woken until their receives have committed, or a message would be counted twice.
+ *
+ * A forwarded poll is woken only after its follower has confirmed that it still waits. Its messages
+ * are kept for it briefly, and then go to the polls behind it.
  */
 #include "services/messaging/queue/http/queue_service.h"
 
@@ -15,6 +18,8 @@
 #include "services/core/log.h"
 #include "services/core/metrics.h"
 #include "services/core/request_write.h"
+
+#define RESERVATION_NS (100 * NET_MS)
 
 enum { METRIC_QUEUES = 500, METRIC_EXACT_COUNT = 100 };
 
@@ -31,6 +36,8 @@ struct long_poll {
     struct net_timer timeout;
     size_t max;
     uint64_t wait_ms;
+    uint64_t asked_ns;        /* for the confirmation that is pending; or 0 */
+    uint64_t confirmed_until; /* the last round for which it is confirmed; or 0 */
 };
 
 /* ---- one poll ----------------------------------------------------------------------------- */
@@ -52,21 +59,31 @@ static struct api_request *end_poll(struct long_poll *poll)
 
 static void wake_poll(void *poll)
 {
-    sdb__queue_write(end_poll(poll));
+    sdb__queue_receive(end_poll(poll));
 }
 
 static void reply_empty(struct api_request *request)
 {
     struct text_writer out = {.allocator = request->server->allocator};
 
-    write_text(&out, "{\"messages\":[]}");
+    write_text(&out, QUEUE_NO_MESSAGES);
     sdb__api_reply(request, 200, &out);
 }
 
 /* A client that has left must not take a message with it. */
 static void on_http_event(struct http_request *http, enum http_event event)
 {
-    if (event != HTTP_WRITABLE) reply_empty(end_poll(((struct api_request *)http->user)->user));
+    const struct api_request *request = http->user;
+    struct queue_service *service = request->state;
+    struct long_poll *poll = request->user;
+
+    if (event == HTTP_CONFIRMED) {
+        poll->asked_ns = 0;
+        poll->confirmed_until = service->round + 1;
+        sdb__poller_wake(&service->poller);
+    } else if (event != HTTP_WRITABLE) {
+        reply_empty(end_poll(poll));
+    }
 }
 
 static void on_revoked(struct api_request *request)
@@ -125,7 +142,7 @@ void sdb__queue_poll(struct api_request *request, size_t max, uint64_t wait_ms)
     struct long_poll *poll;
 
     if (!wait_ms) {
-        sdb__queue_write(request);
+        sdb__queue_receive(request);
         return;
     }
     poll = sdb__mem_alloc(request->server->allocator, sizeof *poll);
@@ -136,6 +153,7 @@ void sdb__queue_poll(struct api_request *request, size_t max, uint64_t wait_ms)
     *poll = (struct long_poll){.request = request, .timeout = {.run = wake_poll, .context = poll},
                                .max = max, .wait_ms = wait_ms};
     link_init(&poll->link);
+    sdb__http_mark_wait(request->http);
     ((struct queue_service *)request->state)->poll_count++;
     request->read =
         (struct server_read){.run = check_not_repeated, .done = begin_waiting, .context = poll};
@@ -163,6 +181,7 @@ static void count_wanted_messages(void *context)
     struct queue_service *service = context;
 
     free_empty_groups(service);
+    service->round++;
     service->polled = service->groups;
     for (struct poll_group *group = service->polled; group; group = group->next) {
         group->due = (struct mq_due){0};
@@ -183,6 +202,28 @@ static sdb_status count_due_messages(void *context)
     return SDB_OK;
 }
 
+/* Wakes the polls that the group's due messages are for. Returns true if there were any. */
+static bool wake_group(const struct queue_service *service, struct poll_group *group)
+{
+    const uint64_t now_ns = sdb__loop_now_ns(service->server->loop);
+    size_t left = group->due.count;
+    bool has_woken = false;
+
+    for (struct list_link *link = group->polls.next; link != &group->polls && left;) {
+        struct long_poll *poll = CONTAINER_OF(link, struct long_poll, link);
+        const bool is_confirmed = poll->confirmed_until >= service->round ||
+                                  sdb__http_confirm_client(poll->request->http, HTTP_ANY_REPLY);
+
+        link = link->next;
+        if (!is_confirmed && !poll->asked_ns) poll->asked_ns = now_ns;
+        if (is_confirmed || now_ns - poll->asked_ns < RESERVATION_NS)
+            left -= poll->max < left ? poll->max : left;
+        if (is_confirmed) wake_poll(poll);
+        has_woken |= is_confirmed;
+    }
+    return has_woken;
+}
+
 static void wake_polls(void *context, sdb_status status)
 {
     struct queue_service *service = context;
@@ -191,17 +232,8 @@ static void wake_polls(void *context, sdb_status status)
 
     (void)status;
     for (struct poll_group *group = service->polled; group; group = group->next) {
-        struct mq_due *due = &group->due;
-
-        for (struct list_link *link = group->polls.next; link != &group->polls && due->count;) {
-            struct long_poll *poll = CONTAINER_OF(link, struct long_poll, link);
-
-            link = link->next;
-            due->count -= poll->max < due->count ? poll->max : due->count;
-            has_woken = true;
-            wake_poll(poll);
-        }
-        if (due->wait_ms < pause_ms) pause_ms = due->wait_ms;
+        has_woken |= wake_group(service, group);
+        if (group->due.wait_ms < pause_ms) pause_ms = group->due.wait_ms;
     }
     if (has_woken) sdb__write_submit(service->server, &service->marker);
     else sdb__poller_finish(&service->poller, pause_ms);

@@ -22,6 +22,7 @@ struct queue_service {
     struct poll_group *groups;
     struct poll_group *polled; /* the first group that the poller's round covers */
     size_t poll_count;
+    uint64_t round; /* counts the poller's rounds */
     struct server_write marker; /* ends with the receives of the polls that the round has woken */
 };
 
@@ -33,9 +34,11 @@ static inline const char *queue_name_of(const struct api_request *request)
     return strlen(name.data) == name.size ? name.data : "";
 }
 
-/* Runs a route in a write batch. For a receive, it does not wait. */
-void sdb__queue_write(struct api_request *request);
-/* Calls sdb__queue_write when a message is ready for this receive, or after wait_ms. */
+#define QUEUE_NO_MESSAGES "{\"messages\":[]}"
+
+/* Runs a receive without waiting. */
+void sdb__queue_receive(struct api_request *request);
+/* Calls sdb__queue_receive when a message is ready for this receive, or after wait_ms. */
 void sdb__queue_poll(struct api_request *request, size_t max, uint64_t wait_ms);
 
 #endif

@@ -38,6 +38,7 @@ struct mq {
     sdb_mq_options options;
     struct mq_id_hook *ids;  /* set by the first send */
     struct buffer read, written; /* the last record of each kind */
+    struct buffer *undo;         /* optional: a receive adds what sdb__mq_give_back needs */
     char strings[2 * (SDB_MQ_URL_MAX + 1)];
 };
 
@@ -149,6 +150,11 @@ sdb_status sdb__mq_send(struct mq *mq, sdb_slice body, const sdb_mq_send_options
 /* Makes new messages get ids above one that was restored from a copy. */
 sdb_status sdb__mq_reserve_id(sdb_keyspace *keyspace, uint64_t id);
 sdb_status sdb__mq_receive(struct mq *mq, size_t max, uint64_t visibility_ms, sdb_mq_batch *batch);
+/*
+ * An mq_fn that undoes a committed receive whose messages nobody has seen. `undo` is an sdb_slice
+ * of what that receive has added to mq.undo. A message that has changed since stays as it is.
+ */
+sdb_status sdb__mq_give_back(struct mq *mq, void *undo);
 
 enum mq_verb { MQ_ACK, MQ_NACK, MQ_DEFER /* a nack that does not count */, MQ_REJECT, MQ_EXTEND };
 

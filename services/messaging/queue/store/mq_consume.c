@@ -34,6 +34,22 @@ static sdb_status change_state(struct mq *mq, struct mq_record *record, sdb_mq_s
     return sdb__mq_store(mq, record);
 }
 
+/* An item of mq.undo. The error follows it, and then the body if the delivery removes that. */
+struct undo_item {
+    struct mq_record record; /* before the delivery; of its slices, only the sizes count */
+    bool is_removed;
+};
+
+static sdb_status note_undo(const struct mq *mq, const struct mq_record *record)
+{
+    struct undo_item item = {*record, mq->options.at_most_once};
+
+    if (!item.is_removed) item.record.body.size = 0;
+    TRY(sdb__buffer_append(mq->allocator, mq->undo, &item, sizeof item));
+    TRY(sdb__buffer_append(mq->allocator, mq->undo, record->error.data, record->error.size));
+    return sdb__buffer_append(mq->allocator, mq->undo, record->body.data, item.record.body.size);
+}
+
 static sdb_status deliver(struct mq *mq, uint64_t id, struct receive *receive)
 {
     struct mq_record record;
@@ -46,6 +62,7 @@ static sdb_status deliver(struct mq *mq, uint64_t id, struct receive *receive)
         receive->dead_bytes += record.body.size;
         return change_state(mq, &record, SDB_MQ_DEAD, 0);
     }
+    if (mq->undo) TRY(note_undo(mq, &record));
     record.attempts++;
     record.deliveries++;
     TRY(mq->options.at_most_once
@@ -73,6 +90,38 @@ sdb_status sdb__mq_receive(struct mq *mq, size_t max, uint64_t visibility_ms, sd
         }
     }
     return SDB_OK;
+}
+
+static sdb_status restore_message(struct mq *mq, struct undo_item *item)
+{
+    struct mq_record *before = &item->record, now = {0};
+    const sdb_status status = sdb__mq_load(mq, before->id, &now);
+
+    if (status < SDB_OK) return status;
+    before->deliveries++;
+    if (item->is_removed) return status == SDB_OK ? SDB_OK : sdb__mq_store(mq, before);
+    if (status != SDB_OK || now.state != SDB_MQ_LEASED || now.deliveries != before->deliveries)
+        return SDB_OK;
+    before->body = now.body;
+    TRY(sdb__mq_unlink(mq, &now));
+    return sdb__mq_store(mq, before);
+}
+
+sdb_status sdb__mq_give_back(struct mq *mq, void *undo)
+{
+    const sdb_slice *items = undo;
+    const uint8_t *at = items->data, *end = at + items->size;
+
+    while (at < end) {
+        struct undo_item item;
+
+        memcpy(&item, at, sizeof item);
+        item.record.error.data = at += sizeof item;
+        item.record.body.data = at += item.record.error.size;
+        at += item.record.body.size;
+        TRY(restore_message(mq, &item));
+    }
+    return sdb__signal_subject_on_commit(mq->txn, MQ_KEYSPACE, mq->name);
 }
 
 /* ---- settling ----------------------------------------------------------------------------- */

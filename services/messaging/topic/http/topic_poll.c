@@ -9,9 +9,12 @@
 #include <inttypes.h>
 
 #include "engine/base/clock.h"
+#include "index/kv/core/database.h"
 #include "services/core/leadership.h"
 #include "services/core/request_write.h"
 #include "services/messaging/topic/http/topic_service.h"
+
+#define NO_MESSAGES "{\"messages\":[],\n\"commit\":[]}\n"
 
 enum {
     SESSION_MIN_MS = 500, /* several times the interval at which waiters are checked */
@@ -127,13 +130,55 @@ sdb_status sdb__topic_apply_poll(struct topic_change *change)
     TRY(parse_poll(change, &query));
     TRY(commit_ranges(change, query.commit));
     write_text(page.out, "{\"messages\":[");
-    TRY(sdb_topic_poll(change->db, change->txn, &query.consumer, sdb__topic_write_message, &page));
+    if (!change->request->must_take_nothing)
+        TRY(sdb_topic_poll(change->db, change->txn, &query.consumer, sdb__topic_write_message,
+                           &page));
+    if (change->taken)
+        TRY(sdb__buffer_append(change->db->allocator, change->taken, page.ranges,
+                               page.range_count * sizeof *page.ranges));
     write_text(page.out, "],\n\"commit\":[");
     for (size_t i = 0; i < page.range_count && !query.consumer.auto_commit; i++)
         sdb__write_format(page.out, "%s{\"partition\":%" PRIu64 ",\"first\":%" PRIu64 ",\"last\":%"
                           PRIu64 "}", i ? "," : "", page.ranges[i].partition, page.ranges[i].first,
                           page.ranges[i].last);
     write_text(page.out, "]}\n");
+    return SDB_OK;
+}
+
+static sdb_status take_and_commit(struct api_request *request, sdb_txn *txn,
+                                  struct text_writer *out, struct buffer *taken)
+{
+    struct topic_change change;
+    sdb_status status;
+
+    TRY(sdb__topic_begin_change(request, &change));
+    change.txn = txn;
+    change.out = out;
+    change.taken = taken;
+    status = sdb__topic_apply_poll(&change);
+    sdb__arena_done(&change.arena);
+    return status;
+}
+
+static sdb_status note_group_offset(void *offsets, const sdb_topic_partition *partition)
+{
+    ((uint64_t *)offsets)[partition->partition] = partition->group_offset;
+    return SDB_OK;
+}
+
+/* If another consumer has gone on from there, a step back would deliver its messages twice. */
+static sdb_status rewind_group(struct api_request *request, sdb_txn *txn, sdb_slice taken)
+{
+    const char *topic = topic_capture(request, 0), *group = topic_capture(request, 1);
+    const struct offset_range *ranges = taken.data;
+    uint64_t offsets[SDB_TOPIC_PARTITIONS_MAX] = {0};
+    sdb_db *db = request->server->db;
+
+    TRY(sdb_topic_partitions(db, txn, topic, group, note_group_offset, offsets));
+    for (size_t i = 0; i < taken.size / sizeof *ranges; i++)
+        if (offsets[ranges[i].partition] == ranges[i].last + 1)
+            TRY(sdb_topic_seek(db, txn, topic, group, (unsigned)ranges[i].partition,
+                               ranges[i].first));
     return SDB_OK;
 }
 
@@ -156,16 +201,29 @@ struct topic_waiter {
     enum poll_outlook outlook; /* the result of the last check */
 };
 
-static void run_request(struct api_request *request)
+static void run_request(struct api_request *request, bool commits)
 {
-    if (topic_capture(request, 1)) sdb__topic_handle_change(request);
+    static const struct api_take_type take = {take_and_commit, rewind_group, NO_MESSAGES};
+
+    if (commits) sdb__api_take(request, &take);
+    else if (topic_capture(request, 1)) sdb__topic_handle_change(request);
     else sdb__api_job_handle(request);
+}
+
+/* A follower that was only slow passes this on, and its client polls again. */
+static void end_abandoned(struct api_request *request)
+{
+    if (request->is_forwarded && !request->is_revoked && topic_capture(request, 1))
+        sdb__http_reply(request->http, 200, CONTENT_JSON, NO_MESSAGES, sizeof NO_MESSAGES - 1);
+    else
+        sdb__http_abort(request->http);
 }
 
 static void advance(struct topic_waiter *waiter, enum wait_state state)
 {
     struct api_request *request = waiter->change.request;
     struct topic_service *service = request->state;
+    const bool commits = waiter->poll.consumer.auto_commit;
 
     if (state > waiter->state) waiter->state = state;
     state = waiter->state;
@@ -179,8 +237,8 @@ static void advance(struct topic_waiter *waiter, enum wait_state state)
     request->user = NULL;
     request->revoked = NULL;
     sdb__http_watch(request->http, NULL);
-    if (state == ABANDONED) sdb__http_abort(request->http);
-    else if (service->waiter_poller.is_enabled) run_request(request);
+    if (state == ABANDONED) end_abandoned(request);
+    else if (service->waiter_poller.is_enabled) run_request(request, commits);
     else sdb__api_error(request, 503, SDB_BUSY, "the server is stopping");
 }
 
@@ -367,9 +425,11 @@ void sdb__topic_handle_wait(struct api_request *request)
     const sdb_status status = waiter ? parse_wait(request, waiter) : SDB_NOMEM;
 
     if (status != SDB_OK || !waiter->poll.wait_ms || !service->waiter_poller.is_enabled) {
+        const bool commits = waiter && waiter->poll.consumer.auto_commit;
+
         if (waiter) sdb__arena_done(&waiter->change.arena);
         sdb__mem_free(server->allocator, waiter);
-        if (status == SDB_OK) run_request(request);
+        if (status == SDB_OK) run_request(request, commits);
         else sdb__api_fail(request, status);
         return;
     }
@@ -380,6 +440,7 @@ void sdb__topic_handle_wait(struct api_request *request)
     metric_add(&service->waiter_count, 1);
     request->user = waiter;
     request->revoked = abandon;
+    sdb__http_mark_wait(request->http);
     sdb__http_watch(request->http, on_http_event);
     sdb__timer_start(server->loop, &waiter->timeout, waiter->poll.wait_ms * NET_MS);
     waiter->is_busy = true;

@@ -46,6 +46,7 @@ struct topic_change {
     struct json body;
     struct arena arena;
     struct text_writer *out;
+    struct buffer *taken; /* of a poll that commits its messages: gets their offset_ranges */
 };
 
 /* A capture with a NUL byte becomes "", which is not a valid name. An absent one stays NULL. */

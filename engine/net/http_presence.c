@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * http_presence.c: pings and their answers, and the judgement that a client has left.
+ *
+ * One timer visits all connections, so a request that ends within a tick costs nothing. A busy
+ * connection needs no confirmation either: a request proves that the previous reply has arrived.
+ */
+#include <assert.h>
+
+#include "engine/net/http_connection.h"
+
+/* How long a proof of the client's presence makes another one unnecessary. */
+#define PROOF_NS (20 * NET_MS)
+
+enum { FULL_PACKET_BYTES = 2048 };
+
+static bool is_checked(const struct http_exchange *exchange)
+{
+    return exchange->server->presence.tick_ns != 0;
+}
+
+static bool is_known_alive(const struct http_connection *connection)
+{
+    const struct http_presence_options *options = &connection->server->presence;
+
+    return options->is_alive(options->context, connection->client_id);
+}
+
+/* The handler may finish the exchange. */
+static void notify_handler(struct http_exchange *exchange, enum http_event event)
+{
+    exchange->presence.is_confirming = false;
+    if (exchange->on_event) exchange->on_event(&exchange->request, event);
+}
+
+/* A confirmation differs from other pings by its one header. */
+static void send_ping(struct http_exchange *exchange, size_t padding)
+{
+    static const char status[] = "HTTP/1.1 102 Processing\r\n", name[] = "Sdb-Confirm: ";
+    struct net_stream *stream = exchange->connection->stream;
+    char *start = (char *)sdb__stream_reserve(stream, sizeof status + sizeof name + padding + 4);
+    char *to = start;
+
+    exchange->presence.pings++;
+    exchange->presence.ticks_since_ping = 0;
+    if (!start) return;
+    to = http_put_text(to, status);
+    if (padding) {
+        to = http_put_text(to, name);
+        memset(to, '1', padding);
+        to = http_put_text(to + padding, "\r\n");
+    }
+    sdb__stream_commit(stream, (size_t)(http_put_text(to, "\r\n") - start));
+}
+
+/* ---- input -------------------------------------------------------------------------------- */
+
+size_t sdb__http_read_answers(struct http_connection *connection, const uint8_t *data, size_t size)
+{
+    struct http_exchange *exchange = connection->exchange;
+    struct http_presence *presence = &exchange->presence;
+    const size_t used = sdb__http_empty_lines(data, size);
+
+    presence->answers += used / (sizeof HTTP_PING_ANSWER - 1);
+    if (presence->is_confirming && presence->answers >= presence->confirming_ping) {
+        connection->proven_ns = connection->server->loop->now_ns;
+        notify_handler(exchange, HTTP_CONFIRMED);
+    }
+    return used;
+}
+
+void sdb__http_note_hangup(struct http_exchange *exchange)
+{
+    const uint64_t age_ns = exchange->server->loop->now_ns - exchange->presence.received_ns;
+
+    if (exchange->connection->body.state == BODY_DONE && age_ns > HTTP_HALF_CLOSE_NS)
+        exchange->presence.has_left = true;
+    notify_handler(exchange, HTTP_HANGUP);
+}
+
+/* ---- ticks -------------------------------------------------------------------------------- */
+
+static bool owes_answer(const struct http_connection *connection)
+{
+    const struct http_exchange *exchange = connection->exchange;
+
+    if (!exchange->presence.has_pings) return !is_known_alive(connection);
+    /* An answer would wait behind a body that nobody reads. */
+    if (connection->body.state != BODY_DONE && !http_exchange_reads_body(exchange)) return false;
+    return exchange->presence.answers < exchange->presence.pings && !connection->stream->has_eof;
+}
+
+static void check_exchange(struct http_exchange *exchange)
+{
+    struct http_connection *connection = exchange->connection;
+    const struct http_presence_options *options = &exchange->server->presence;
+    struct http_presence *presence = &exchange->presence;
+    const bool has_lease = (presence->is_wait || presence->is_confirming) && !presence->has_left;
+
+    if (!presence->has_pings && !has_lease) return;
+    presence->silent_ticks = owes_answer(connection) ? presence->silent_ticks + 1 : 0;
+    if (presence->has_pings && ++presence->ticks_since_ping >= HTTP_TICKS_PER_PING)
+        send_ping(exchange, 0);
+    if (has_lease && presence->silent_ticks >= HTTP_TICKS_PER_LEASE) {
+        presence->has_left = exchange->wants_close = true;
+        notify_handler(exchange, HTTP_HANGUP);
+    } else if (presence->silent_ticks * options->tick_ns >= options->max_silence_ns) {
+        sdb__stream_abort(connection->stream);
+    } else if (presence->is_confirming && !presence->has_pings && !presence->silent_ticks) {
+        notify_handler(exchange, HTTP_CONFIRMED);
+    }
+}
+
+/* Handlers free no connection here: that happens in a task of its stream. */
+static void check_all_clients(void *context)
+{
+    struct http_server *server = context;
+    struct list_link *list = &server->connections;
+
+    sdb__timer_start(server->loop, &server->presence_timer, server->presence.tick_ns);
+    for (struct list_link *at = list->next; at != list; at = at->next) {
+        struct http_exchange *exchange = CONTAINER_OF(at, struct http_connection, link)->exchange;
+
+        if (exchange && !exchange->status && !sdb__http_is_closed(&exchange->request))
+            check_exchange(exchange);
+    }
+}
+
+void sdb__http_server_check_presence(struct http_server *server,
+                                     const struct http_presence_options *options)
+{
+    assert(!server->presence.tick_ns && options->tick_ns);
+    assert(options->max_silence_ns > HTTP_TICKS_PER_LEASE * options->tick_ns);
+    server->presence = *options;
+    server->presence_timer = (struct net_timer){.run = check_all_clients, .context = server};
+    sdb__timer_start(server->loop, &server->presence_timer, options->tick_ns);
+}
+
+void sdb__http_server_adopt_client(struct http_server *server, struct net_stream *stream,
+                                   uint64_t client_id)
+{
+    sdb__http_server_adopt(server, stream);
+    if (stream->handler) ((struct http_connection *)stream->context)->client_id = client_id;
+}
+
+/* ---- for handlers ------------------------------------------------------------------------- */
+
+void sdb__http_enable_pings(struct http_request *request)
+{
+    exchange_of(request)->presence.has_pings = is_checked(exchange_of(request));
+}
+
+void sdb__http_mark_wait(struct http_request *request)
+{
+    exchange_of(request)->presence.is_wait = true;
+}
+
+bool sdb__http_client_has_left(const struct http_request *request)
+{
+    const struct http_presence *presence = &exchange_of(request)->presence;
+
+    if (presence->has_left || sdb__http_is_closed(request)) return true;
+    /* A client that answers pings announces a half-close with an answer. */
+    return sdb__http_has_hung_up(request) &&
+           (presence->is_wait || (presence->has_pings && !presence->answers));
+}
+
+bool sdb__http_confirm_client(struct http_request *request, enum http_reply_size size)
+{
+    struct http_exchange *exchange = exchange_of(request);
+    struct http_presence *presence = &exchange->presence;
+    const struct http_connection *connection = exchange->connection;
+
+    if (!is_checked(exchange) || sdb__http_has_hung_up(request)) return true;
+    assert(!exchange->status && connection->body.state == BODY_DONE);
+    if (presence->is_confirming) return false;
+    if (presence->has_pings ? exchange->server->loop->now_ns - connection->proven_ns < PROOF_NS
+                            : is_known_alive(connection))
+        return true;
+    if (presence->has_pings) send_ping(exchange, size == HTTP_ANY_REPLY ? FULL_PACKET_BYTES : 1);
+    presence->is_confirming = true;
+    presence->confirming_ping = presence->pings;
+    return false;
+}

@@ -1,0 +1,225 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Breaks single streams, followers and clients while requests wait. usage: SDB SCENARIO"""
+import contextlib
+import re
+import signal
+import socket
+import sys
+import threading
+import time
+
+import cluster_harness
+from cluster_harness import Cluster, RedisError, receive, wait_for
+
+TIMERS = ("--set", "cluster.heartbeat=50ms", "--set", "cluster.election_timeout=500ms",
+          "--set", "cluster.request_timeout=2s", "--set", "log.requests=on")
+CHANNEL_AT, LOG_CHANNEL, HTTP_CHANNEL = 6, 2, 8
+LONG = {"wait_ms": 60000}
+JOBS, ONCE = "/v1/queues/jobs/receive", "/v1/queues/once/receive"
+POLL, LOCK = "/v1/topics/t/groups/g/poll", "/v1/locks/door"
+
+
+class FaultyProxy(cluster_harness.Proxy):
+    """Passes the data through `fault`. None loses it and all that follows, even the end."""
+    fault = None
+
+    def relay(self, source, target, hello, is_client):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                if is_client:
+                    hello += data[:cluster_harness.HELLO_BYTES - len(hello)]
+                if (fault := FaultyProxy.fault) and len(hello) > CHANNEL_AT:
+                    data = fault(hello[CHANNEL_AT], is_client, data)
+                if data is None:
+                    threading.Event().wait()
+                target.sendall(data)
+        with contextlib.suppress(OSError):
+            target.shutdown(socket.SHUT_WR)
+
+
+def gauge(node, name):
+    return float(re.search(rf"^{name} (\S+)", node.call("GET", "/metrics").decode(), re.M)[1])
+
+
+def count_waits(node):
+    return [gauge(node, name)
+            for name in ("sdb_queue_long_polls", "sdb_topic_long_polls", "sdb_locks_waiters")]
+
+
+def prepare(cluster):
+    leader, follower, _ = cluster.roles()
+    leader.call("PUT", "/v1/queues/jobs", {"max_attempts": 1})
+    leader.call("PUT", "/v1/queues/once", {"at_most_once": True})
+    leader.call("PUT", "/v1/topics/t", {})
+    return leader, follower
+
+
+def start_waits(leader, follower):
+    """Returns the connections of four waits through the follower, and the token of the lock."""
+    token = leader.call("POST", f"{LOCK}/acquire", {"ttl_ms": 600000})["token"]
+    waits = [follower.send("POST", JOBS, LONG), follower.send("POST", ONCE, LONG),
+             follower.send("POST", POLL, {**LONG, "auto_commit": True}),
+             follower.send("POST", f"{LOCK}/acquire", {**LONG, "ttl_ms": 600000})]
+    wait_for(lambda: count_waits(leader) == [2, 1, 1], "the waits to reach the leader")
+    return waits, token
+
+
+def offer(leader, token):
+    leader.call("POST", "/v1/queues/jobs/messages", {"body": "job"})
+    leader.call("POST", "/v1/queues/once/messages", {"body": "once"})
+    leader.call("POST", "/v1/topics/t/messages", {"messages": [{"value": "news"}]})
+    assert leader.call("POST", f"{LOCK}/release", {"token": token})["released"]
+
+
+def check_replies(node, job, once, news, lock):
+    assert [(m["body"], m["attempts"]) for m in job["messages"] + once["messages"]] == [
+        ("job", 1), ("once", 1)], (job, once)
+    assert [m["value"] for m in news["messages"]] == ["news"], news
+    node.call("POST", "/v1/queues/jobs/ack", {"receipt": job["messages"][0]["receipt"]})
+    assert node.call("POST", f"{LOCK}/release", {"token": lock["token"]})["released"]
+
+
+def check_nothing_was_taken(leader):
+    wait = {"wait_ms": 20000}
+    wait_for(lambda: count_waits(leader) == [0, 0, 0], "the leader to end the waits", 20)
+    check_replies(leader, leader.call("POST", JOBS, wait), leader.call("POST", ONCE, wait),
+                  leader.call("POST", POLL, {**wait, "auto_commit": True}),
+                  leader.call("POST", f"{LOCK}/acquire", wait))
+
+
+def check_empty_ends(waits):
+    replies = [receive(wait) for wait in waits]
+    assert [reply.json()["messages"] for reply in replies[:3]] == [[]] * 3, replies
+    assert replies[3].json()["outcome"] == "not_committed", replies
+
+
+def dead_streams(cluster):
+    leader, follower = prepare(cluster)
+    waits, token = start_waits(leader, follower)
+    offer(leader, token)
+    check_replies(follower, *(receive(wait).json() for wait in waits))
+
+    # Heartbeats pass all the time. First the follower's answers are lost, and then the replies.
+    waits, token = start_waits(leader, follower)
+    FaultyProxy.fault = lambda channel, is_client, data: (
+        None if channel == HTTP_CHANNEL and is_client else data)
+    time.sleep(0.1)  # a stream that has just worked is not confirmed again
+    offer(leader, token)
+    check_nothing_was_taken(leader)
+    check_empty_ends(waits)
+
+    FaultyProxy.fault = None
+    waits, token = start_waits(leader, follower)
+    client = follower.redis()
+    client.send(("BLPOP", "list", 0))
+    wait_for(lambda: gauge(follower, "sdb_resp_blocked_clients"), "the pop to block")
+    FaultyProxy.fault = lambda channel, is_client, data: (
+        None if channel == HTTP_CHANNEL and not is_client and data.startswith(b"HTTP") else data)
+    time.sleep(0.1)
+    offer(leader, token)
+    assert leader.redis().call("RPUSH", "list", "item") == 1
+    check_nothing_was_taken(leader)
+    assert [receive(wait).status for wait in waits] == [504] * 4
+    with contextlib.suppress(RedisError):
+        assert not client.read()
+    FaultyProxy.fault = None
+    assert follower.redis().call("BLPOP", "list", 20) == ["list", "item"]
+
+
+@contextlib.contextmanager
+def held_commit(cluster):
+    """Holds back the next log entry. The result waits until there is one."""
+    is_held, may_pass = threading.Event(), threading.Event()
+
+    def hold(channel, _, data):
+        if channel == LOG_CHANNEL and len(data) > 64:  # not a ping
+            is_held.set()
+            may_pass.wait()
+        return data
+    cluster.wait_until_healthy()
+    FaultyProxy.fault = hold
+    yield lambda: wait_for(is_held.is_set, "the commit")
+    may_pass.set()
+
+
+def leaving_clients(cluster):
+    leader, follower = prepare(cluster)
+    token = leader.call("POST", f"{LOCK}/acquire", {})["token"]
+    offer(leader, token)
+    for path, body in ((JOBS, LONG), (ONCE, LONG), (POLL, {**LONG, "auto_commit": True})):
+        with held_commit(cluster) as wait_for_commit:
+            client = leader.send("POST", path, body)
+            wait_for_commit()
+            client.sock.shutdown(socket.SHUT_WR)
+            leader.call("GET", "/health")
+        assert receive(client).json()["messages"] == []
+    check_nothing_was_taken(leader)
+
+    # A client that half-closes with its request, and does not wait, still reads.
+    for node in (leader, follower):
+        leader.call("POST", "/v1/queues/once/messages", {"body": "once"})
+        client = node.send("POST", ONCE, {})
+        client.sock.shutdown(socket.SHUT_WR)
+        assert len(receive(client).json()["messages"]) == 1
+
+
+def stopped_follower(cluster):
+    leader, follower = prepare(cluster)
+    waits, token = start_waits(leader, follower)
+    time.sleep(3)  # longer than any limit of silence
+    assert count_waits(leader) == [2, 1, 1]
+    follower.process.send_signal(signal.SIGSTOP)
+    offer(leader, token)
+    check_nothing_was_taken(leader)
+    follower.process.send_signal(signal.SIGCONT)
+    assert all(not receive(wait).json().get("messages") for wait in waits)
+
+
+def old_follower(cluster):
+    leader, follower = prepare(cluster)
+    FaultyProxy.fault = lambda channel, _, data: (
+        data.replace(b"host: leader-with-pings", b"host: leader") if channel == HTTP_CHANNEL
+        else data)
+    waits, token = start_waits(leader, follower)
+    offer(leader, token)
+    check_replies(follower, *(receive(wait).json() for wait in waits))
+    waits, token = start_waits(leader, follower)
+    follower.process.send_signal(signal.SIGSTOP)
+    wait_for(lambda: any(m["health"] != "ok" for m in leader.status()["members"]), "the silence")
+    offer(leader, token)
+    check_nothing_was_taken(leader)
+
+
+def check_probe(follower, rewrite):
+    for count, from_follower in enumerate((True, False), 1):
+        FaultyProxy.fault = lambda channel, is_client, data, side=from_follower: (
+            data if channel != HTTP_CHANNEL
+            else None if is_client == side and len(data) > 1400 else rewrite(data))
+        wait_for(lambda n=count: follower.log().count("drop large packets") == n, "the problem")
+        FaultyProxy.fault = lambda channel, _, data: (
+            rewrite(data) if channel == HTTP_CHANNEL else data)
+        wait_for(lambda n=count: follower.log().count("works again") == n, "the recovery")
+
+
+def probe(cluster):
+    leader, follower = prepare(cluster)
+    check_probe(follower, lambda data: data)
+    assert "/peer/probe" not in leader.log() + leader.call("GET", "/metrics").decode()
+
+
+def old_leader(cluster):
+    leader, follower = prepare(cluster)
+    check_probe(follower, lambda data: data.replace(b"/peer/probe", b"/peer/other"))
+    assert "/console/grid.js" in leader.log()
+
+
+def main(sdb, scenario):
+    cluster_harness.Proxy = FaultyProxy
+    with Cluster(sdb, TIMERS, has_proxies=True) as cluster:
+        try:
+            globals()[scenario](cluster)
+        finally:
+            FaultyProxy.fault = None
+
+
+main(*sys.argv[1:])

@@ -1,0 +1,20 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# lost_requesters.sh: nothing is given to a request whose client, follower or stream is gone.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+if ! [ -x /usr/bin/python3 ]; then
+    skip "needs python3"
+    done_testing
+fi
+
+script=tests/services/cluster/members/lost_requesters.py
+python_check "waits on dead streams take nothing, and end on both nodes" $script dead_streams
+python_check "what a client took as it left is given back" $script leaving_clients
+if [ "$(test_count 0 1)" = 1 ]; then
+    python_check "a stopped follower's waits take nothing" $script stopped_follower
+    python_check "nor do those of a silent follower that answers no pings" $script old_follower
+    python_check "a follower reports a path that drops large packets" $script probe
+    python_check "and does so with a leader that lacks the probe's route" $script old_leader
+fi
+done_testing
