@@ -3,6 +3,7 @@
 #include <sdb/access.h>
 #include <sdb/blob.h>
 #include <sdb/function.h>
+#include <sdb/hook.h>
 
 #include "engine/base/status.h"
 #include "index/model/model.h"
@@ -654,7 +655,7 @@ static int warn_of_value(void *connection)
 
 START_TEST(a_warning_of_a_hidden_view_is_withheld)
 {
-    struct use_guard guard = {allow_access, hide_view, keep_withheld};
+    struct use_guard guard = {allow_access, hide_view, .withhold = keep_withheld};
 
     DO("CREATE TABLE u(k); INSERT INTO u SELECT value FROM generate_series(1, 20000);"
        VIEW "v AS SELECT count(*) FROM t JOIN u ON u.k > t.k");

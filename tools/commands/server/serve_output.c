@@ -45,8 +45,8 @@ static struct {
     atomic_bool is_ending;
     char *announcement; /* NULL unless the announcer was started */
     int announcement_error;
-} outputs = {.out = {STDOUT_FILENO, PTHREAD_MUTEX_INITIALIZER},
-             .err = {STDERR_FILENO, PTHREAD_MUTEX_INITIALIZER},
+} outputs = {.out = {.fd = STDOUT_FILENO, .lock = PTHREAD_MUTEX_INITIALIZER},
+             .err = {.fd = STDERR_FILENO, .lock = PTHREAD_MUTEX_INITIALIZER},
              .lock = PTHREAD_MUTEX_INITIALIZER, .finished = PTHREAD_COND_INITIALIZER};
 
 /* ---- writing ------------------------------------------------------------------------------ */
