@@ -218,18 +218,28 @@ void sdb__forward_probe_stop(struct cluster *cluster)
     sdb__timer_stop(cluster->server->loop, &cluster->forwarder.path.timer);
 }
 
+static bool follows_leader(struct cluster *cluster)
+{
+    return cluster->forwarder.leader &&
+           cluster->forwarder.leader != sdb__node_status(cluster->node)->id;
+}
+
+/* Failures stand until a probe passes: a fault that also deposes each leader must not hide. */
 void sdb__forward_probe_restart(struct cluster *cluster)
 {
-    struct forwarder *forwarder = &cluster->forwarder;
+    struct forward_probe *probe = &cluster->forwarder.path;
 
     sdb__forward_probe_stop(cluster);
-    forwarder->path = (struct forward_probe){.timer = {.run = on_probe_timer, .context = cluster}};
-    if (forwarder->leader && forwarder->leader != sdb__node_status(cluster->node)->id &&
-        !forwarder->is_stopped)
-        sdb__timer_start(cluster->server->loop, &forwarder->path.timer, 0);
+    probe->timer = (struct net_timer){.run = on_probe_timer, .context = cluster};
+    probe->is_old_release = false;
+    probe->ping_interval_ms = 0;
+    if (follows_leader(cluster) && !cluster->forwarder.is_stopped)
+        sdb__timer_start(cluster->server->loop, &probe->timer, 0);
 }
 
 const char *sdb__forwarder_problem(struct cluster *cluster)
 {
-    return *cluster->forwarder.path.problem ? cluster->forwarder.path.problem : NULL;
+    const char *problem = cluster->forwarder.path.problem;
+
+    return *problem && follows_leader(cluster) ? problem : NULL;
 }

@@ -13,6 +13,8 @@
 
 /* A large commit keeps the followers' disks busy, so it may stand still this many times as long. */
 enum { LARGE_COMMIT_PATIENCE = 3 };
+/* After a resignation, a member is wary for this many request timeouts. */
+enum { WARY_TIMEOUTS = 12 };
 
 /* An election must not count as a fault, however short the request timeout is. */
 static uint64_t patience_ms(const struct raft_node *node)
@@ -102,8 +104,18 @@ static bool resign_if_stalled(struct raft_node *node, const sdb_raft_info *core)
                   " within %" PRIu64 " ms, although heartbeats pass; check the disks, and whether "
                   "the network drops large packets", core->commit + 1, node->health.stalled_ms);
     node->status.commit_stalls++;
+    node->health.wary_until_ns = node_now_ns(node) + WARY_TIMEOUTS * patience_ms(node) * NET_MS;
     sdb__raft_resign(node->raft, node_now_ms(node));
     return true;
+}
+
+/* A fault of all links stalls each leader in turn, and none of them leads for long. */
+static bool has_stalled(const struct raft_node *node)
+{
+    const bool is_wary = node_now_ns(node) < node->health.wary_until_ns;
+
+    return node->health.stalled_ms >
+           (is_wary ? node->options.election_timeout_ms : commit_patience_ms(node));
 }
 
 /* The others can commit without this member's disk, but then it can finish no write. */
@@ -150,7 +162,7 @@ static enum node_fault find_fault(struct raft_node *node, const sdb_raft_info *c
         return NODE_NO_QUORUM;
     }
     if (health->is_lagging) return NODE_LAGGING;
-    if (core->role == SDB_RAFT_LEADER && health->stalled_ms > commit_patience_ms(node) &&
+    if (core->role == SDB_RAFT_LEADER && has_stalled(node) &&
         !MUTANT(ready_ignores_stalled_commits))
         return NODE_CANNOT_COMMIT;
     if (!is_overdue(node, health->committing_ns)) return NODE_HEALTHY;

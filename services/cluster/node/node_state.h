@@ -237,6 +237,7 @@ struct node_health {
     uint64_t term, commit, catch_up;
     uint64_t stalled_ms; /* entries wait, and none was committed */
     uint64_t idle_ms;    /* and no voter came closer to storing them */
+    uint64_t wary_until_ns; /* it has resigned lately, and reports the next stall at once */
 };
 
 struct raft_node {

@@ -7,7 +7,7 @@ script=tests/services/cluster/members/member_health.py
 python_check "the clients that wait on a node are told that it is cut off" $script waiting_clients
 python_check "the feed of a replica is told that the primary is gone" $script replica_feed
 if command -v openssl >/dev/null; then
-    python_check "an expired certificate shows in /ready and each status" $script expired_certificate
+    python_check "/ready and each status show an expired certificate" $script expired_certificate
 else
     skip "openssl is missing"
 fi

@@ -60,6 +60,24 @@ START_TEST(each_member_reports_that_none_can_commit)
 }
 END_TEST
 
+/* Each new leader commits its first, small entry, and then meets a large one. */
+START_TEST(a_leader_that_stalls_again_reports_it_before_it_resigns)
+{
+    static struct outcome write; /* it may end with the fixture */
+    struct host *leader;
+
+    cluster_form(3);
+    for (size_t i = 0; i < 9; i++) drop_large(&hosts[i / 3], &hosts[i % 3]);
+    while (!status_of(leader = cluster_leader())->commit_stalls) {
+        ck_assert_int_ne(host_put(leader, 1, LARGE_ROW), SDB_OK);
+        RUN_UNTIL(status_of(leader)->role != NODE_LEADER);
+    }
+    host_begin_put(leader, 1, LARGE_ROW, &write);
+    RUN_UNTIL(status_of(leader)->fault == NODE_CANNOT_COMMIT);
+    ck_assert(status_of(leader)->role == NODE_LEADER && status_of(leader)->commit_stalls == 1);
+}
+END_TEST
+
 START_TEST(a_sole_voter_with_a_hung_disk_reports_it_and_keeps_leading)
 {
     struct host *leader = &hosts[0];
@@ -163,6 +181,7 @@ void add_health_cases(TCase *cases)
 {
     tcase_add_loop_test(cases, a_leader_whose_entries_are_dropped_steps_down, 0, 2);
     tcase_add_test(cases, each_member_reports_that_none_can_commit);
+    tcase_add_test(cases, a_leader_that_stalls_again_reports_it_before_it_resigns);
     tcase_add_test(cases, a_sole_voter_with_a_hung_disk_reports_it_and_keeps_leading);
     tcase_add_test(cases, a_follower_that_gets_no_entries_lags);
     tcase_add_loop_test(cases, a_follower_that_is_cut_off_one_way_has_no_quorum, 0, 2);
