@@ -76,6 +76,30 @@ shrinks()
         grep '^not ok' | grep -qF "$failure"
 }
 
+# finds MUTANTS PATTERN KNOB...: an outage ends in this failure, within 20 seeds.
+finds()
+{
+    mutants=$1 pattern=$2
+    shift 2
+    "$simulator" --mutant "$mutants" --count 20 cluster=1 faults=1 outage=1 events=1 steps=20 \
+        keys=30 sql=0 shards=0 election_ms=400 "$@" | grep -q "^not ok.*$pattern"
+}
+
+find_outage_mutants()
+{
+    check 'a message for a poll that has ended is found' finds forwarded_work_outlives_requester \
+        'went to a poll' cut_off_members=1 outage_at_leader=0 queues=1 locks=0
+    check 'a lock for a wait that has ended is found' finds forwarded_work_outlives_requester \
+        'went to a wait' cut_off_members=1 outage_at_leader=0 queues=0 locks=1
+    check 'a leader that blocks a healthy majority is found' finds leader_ignores_stalled_commits \
+        'a majority is healthy' size_loss=1 outage_at_leader=1
+    check 'a ready member that cannot commit is found' \
+        finds leader_ignores_stalled_commits,ready_ignores_stalled_commits 'has been ready' \
+        size_loss_everywhere=1
+    check 'a log that blocks the server is found' finds log_blocks_caller \
+        'not answered /health' stalled_logs=1 request_log=1
+}
+
 # Other snapshots and frequent checkpoints would keep the change buffer from filling.
 fills_change_buffer()
 {
@@ -124,10 +148,11 @@ try_mutants()
     echo "# $(cat "$temp"/mutants* | grep -c ': caught ') of $(wc -l <"$temp/names") caught"
 }
 
-if [ -n "${MUTANT:-}" ] && ! grep -q "^$MUTANT *|" "$src"/tests/mutants/*list; then
-    echo "tests/mutants has no mutant named $MUTANT" >&2
+for name in $(echo "${MUTANT:-}" | tr , ' '); do
+    grep -q "^$name *|" "$src"/tests/mutants/*list && continue
+    echo "tests/mutants has no mutant named $name" >&2
     exit 2
-fi
+done
 case $2 in
 sim)
     simulate --seed "${SEED:-1}" --count "${SEEDS:-1}" --shrink "${SHRINK_SECONDS:-60}" \
@@ -142,6 +167,7 @@ check-sim)
     check 'a stall is reported' reports 3 '^not ok.*stall: thread main'
     check 'a write after a free is reported' reports 4 '^not ok.*after it was freed'
     check 'a failing run is shrunk' shrinks
+    find_outage_mutants
     run_fixed_seeds
     ;;
 sim-seeds) run_fixed_seeds ;;

@@ -132,8 +132,19 @@ bool sim_data_has_text(unsigned machine, const char *text);
 
 /* Holds back what one machine sends to another, for so long from now. 0 ends that. */
 void sim_network_cut(unsigned from, unsigned to, uint64_t ns);
+/* The same for segments of more than `max_bytes`. Each also holds back the rest of its stream. */
+void sim_network_drop_large(unsigned from, unsigned to, size_t max_bytes, uint64_t ns);
+/* The same for the segments that close or reset a connection. */
+void sim_network_drop_closes(unsigned from, unsigned to, uint64_t ns);
+
+enum { SIM_OUTBOUND = 1, SIM_INBOUND = 2 };
+
+/* Stalls these directions of one in `one_in` of the connections that it has to other machines. */
+void sim_network_stall(unsigned machine, unsigned directions, unsigned one_in, uint64_t ns);
 /* Resets about half of the machine's connections. Some peers notice only when they next send. */
 void sim_network_reset(unsigned machine);
+/* Ends all of these faults. A connection that they have left half-open stays so. */
+void sim_network_heal(void);
 
 /* The workload's entry point, which runs in the first process. Its return ends the run. */
 void *sim_workload_main(void *unused);

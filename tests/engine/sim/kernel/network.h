@@ -19,11 +19,13 @@ struct segment_queue {
     struct segment *first, *last;
 };
 
-/* One direction of a connection. Its segments arrive in order, and none is lost. */
+/* One direction of a connection. Its segments arrive in order, unless its sender gives up. */
 struct flow {
-    struct flow *next_busy;
+    struct flow *next_busy, *next_stalled;
     struct segment_queue segments;
     unsigned from, to; /* machines */
+    uint64_t stalled_until_ns; /* 0: it has never stalled */
+    uint64_t give_up_ns; /* from then on, a lost segment ends the flow in silence; 0: never */
     bool is_busy;
 };
 
@@ -34,6 +36,8 @@ void segments_clear(struct segment_queue *queue);
 
 /* Returns the new segment, whose data the caller fills in. */
 struct segment *flow_send(struct flow *flow, enum segment_kind kind, size_t size);
+/* Loses all its segments for so long from now. */
+void flow_stall(struct flow *flow, uint64_t ns);
 /* A machine that has lost power answers nothing, until this is called for it. */
 void network_attach(unsigned machine);
 
@@ -41,6 +45,8 @@ void network_attach(unsigned machine);
 
 /* Takes over a segment that has reached the end of its flow. */
 void tcp_arrive(struct flow *flow, struct segment *segment);
+/* False while the receiver would keep asking, as for its connection or for room to send. */
+bool tcp_may_give_up(const struct flow *flow);
 /* Forgets the machine's connections, without telling their peers. */
 void tcp_forget(unsigned machine);
 

@@ -22,7 +22,7 @@ struct settings {
 struct run_input {
     uint64_t seed;
     struct settings overrides;
-    const char *mutant; /* or NULL */
+    const char *mutant; /* names, separated by commas; or NULL */
     bool prints_trace, prints_mutants, is_silent, is_shrinking;
     bool is_debugged; /* it is in the simulator's own process, and a failure aborts */
 };

@@ -131,7 +131,13 @@ bool sim_reach_mutant(const char *name)
 {
     if (run_input->prints_mutants)
         (void)printf("# reaches %" PRIu64 " %s\n", run_input->seed, name);
-    return run_input->mutant && strcmp(run_input->mutant, name) == 0;
+    for (const char *at = run_input->mutant; at && *at; at += *at == ',') {
+        const size_t size = strcspn(at, ",");
+
+        if (size == strlen(name) && memcmp(at, name, size) == 0) return true;
+        at += size;
+    }
+    return false;
 }
 
 int sim_tunable(const char *name, int normal, int min)

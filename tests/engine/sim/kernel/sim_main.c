@@ -17,7 +17,7 @@ static const char usage[] =
     "  --keep-going  continue after a failure, and print no call stacks\n"
     "  --shrink N    spend up to N seconds on shrinking a failure (default 0)\n"
     "  --trace       print the events of each run\n"
-    "  --mutant NAME enable a deliberate bug of tests/mutants\n"
+    "  --mutant NAME enable a deliberate bug of tests/mutants, or several with commas\n"
     "  --reach       print the mutants whose code each run reaches\n"
     "  --knobs       list the knobs that the seeds have used, with their ranges\n"
     "  --no-fork     run one seed in this process, and abort at a failure, for a debugger\n";

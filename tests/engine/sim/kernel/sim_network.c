@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sim_network.c: carries segments between machines, with delays and partitions.
+ * sim_network.c: carries segments between machines, with delays and losses.
  *
- * A segment that meets a partition or a machine without power stays in its flow and is tried again
- * later, as TCP retransmits it. So the flows of one link recover at different times.
+ * A segment that is lost stays first in its flow and is tried again later, as TCP retransmits it.
+ * So the flows of one link recover at different times. Only a socket that has been closed gives up,
+ * which leaves its peer half-open.
  */
 #include <stdlib.h>
+#include <string.h>
 
 #include "tests/engine/sim/kernel/network.h"
 
@@ -16,9 +18,15 @@
 
 enum { SLOW_ONE_IN = 100 };
 
-static struct flow *busy_flows;
+/* The faults of one direction between two machines. */
+struct link {
+    uint64_t cut_until_ns, drops_large_until_ns, drops_closes_until_ns;
+    size_t max_bytes;
+};
+
+static struct flow *busy_flows, *stalled_flows;
 static uint64_t next_due_ns = SIM_FOREVER;
-static uint64_t cut_until_ns[SIM_MACHINES_MAX][SIM_MACHINES_MAX];
+static struct link links[SIM_MACHINES_MAX][SIM_MACHINES_MAX];
 static bool is_detached[SIM_MACHINES_MAX];
 
 /* ---- queues ---- */
@@ -67,15 +75,29 @@ struct segment *flow_send(struct flow *flow, enum segment_kind kind, size_t size
     return segment;
 }
 
+static bool is_lost(const struct flow *flow, const struct segment *segment)
+{
+    const struct link *link = &links[flow->from][flow->to];
+    const bool closes = segment->kind == SEGMENT_FIN || segment->kind == SEGMENT_RESET;
+
+    return is_detached[flow->to] || link->cut_until_ns > now_ns ||
+           flow->stalled_until_ns > now_ns || (closes && link->drops_closes_until_ns > now_ns) ||
+           (segment->size > link->max_bytes && link->drops_large_until_ns > now_ns);
+}
+
 static void advance_flow(struct flow *flow)
 {
     struct segment_queue *queue = &flow->segments;
 
     while (queue->first && queue->first->due_ns <= now_ns) {
-        if (is_detached[flow->to] || cut_until_ns[flow->from][flow->to] > now_ns)
-            queue->first->due_ns = now_ns + 1 + sim_below(RETRANSMISSION_MAX_NS);
-        else
+        if (!is_lost(flow, queue->first)) {
             tcp_arrive(flow, segments_take(queue));
+        } else if (flow->give_up_ns && flow->give_up_ns <= now_ns && tcp_may_give_up(flow)) {
+            segments_clear(queue);
+            sim_count("lost closes");
+        } else {
+            queue->first->due_ns = now_ns + 1 + sim_below(RETRANSMISSION_MAX_NS);
+        }
     }
 }
 
@@ -101,7 +123,34 @@ uint64_t network_advance(void)
 
 void sim_network_cut(unsigned from, unsigned to, uint64_t ns)
 {
-    cut_until_ns[from][to] = deadline_after(ns);
+    links[from][to].cut_until_ns = deadline_after(ns);
+}
+
+void sim_network_drop_large(unsigned from, unsigned to, size_t max_bytes, uint64_t ns)
+{
+    links[from][to].max_bytes = max_bytes;
+    links[from][to].drops_large_until_ns = deadline_after(ns);
+}
+
+void sim_network_drop_closes(unsigned from, unsigned to, uint64_t ns)
+{
+    links[from][to].drops_closes_until_ns = deadline_after(ns);
+}
+
+void flow_stall(struct flow *flow, uint64_t ns)
+{
+    if (!flow->stalled_until_ns) {
+        flow->next_stalled = stalled_flows;
+        stalled_flows = flow;
+    }
+    flow->stalled_until_ns = deadline_after(ns);
+}
+
+void sim_network_heal(void)
+{
+    memset(links, 0, sizeof links);
+    for (struct flow *flow = stalled_flows; flow; flow = flow->next_stalled)
+        flow->stalled_until_ns = now_ns;
 }
 
 void network_lose_power(unsigned machine)

@@ -4,13 +4,17 @@
  *
  * A send is cut into segments at random, and may take only a part of its data. The window counts
  * the bytes that the peer has not read yet. A socket's state outlives its descriptor, so that it
- * can finish sending, and answer later data with a reset.
+ * can finish sending, and answer later data with a reset. As on Linux, it retransmits only for a
+ * while after a close, and not at all after an abort.
  */
 #include <arpa/inet.h>
 
 #include "tests/engine/sim/kernel/calls.h"
 #include "tests/engine/sim/kernel/descriptors.h"
 #include "tests/engine/sim/kernel/network.h"
+
+#define ORPHAN_MIN_NS (200 * SIM_MS)
+#define ORPHAN_MAX_NS (60 * SIM_SECOND)
 
 enum { LOOPBACK_NETWORK = 0x7f000000, FIRST_FREE_PORT = 32768, FREE_PORTS = 28000 };
 
@@ -132,9 +136,11 @@ static void close_socket(struct tcp_socket *socket, bool resets)
     } else if (socket->state == TCP_CONNECTED && (resets || socket->input.first)) {
         if (sim_one_in(2)) segments_clear(&socket->output.segments); /* they had not left yet */
         socket->state = TCP_CLOSED;
+        socket->output.give_up_ns = now_ns;
         (void)flow_send(&socket->output, SEGMENT_RESET, 0);
-    } else if (socket->state == TCP_CONNECTED && !socket->has_output_ended) {
-        (void)flow_send(&socket->output, SEGMENT_FIN, 0);
+    } else if (socket->state == TCP_CONNECTED) {
+        socket->output.give_up_ns = now_ns + sim_scale(ORPHAN_MIN_NS, ORPHAN_MAX_NS);
+        if (!socket->has_output_ended) (void)flow_send(&socket->output, SEGMENT_FIN, 0);
     }
     segments_clear(&socket->input);
 }
@@ -159,9 +165,21 @@ void sim_network_reset(unsigned machine)
         if (socket->output.from != machine || socket->state != TCP_CONNECTED || sim_one_in(2))
             continue;
         break_connection(socket, ECONNRESET);
-        if (sim_one_in(2)) (void)flow_send(&socket->output, SEGMENT_RESET, 0);
+        if (socket->output.to == machine || sim_one_in(2)) /* the loopback loses nothing */
+            (void)flow_send(&socket->output, SEGMENT_RESET, 0);
     }
     notify_pollers();
+}
+
+void sim_network_stall(unsigned machine, unsigned directions, unsigned one_in, uint64_t ns)
+{
+    for (struct tcp_socket *socket = sockets; socket; socket = socket->next) {
+        if (socket->output.from != machine || socket->output.to == machine ||
+            socket->state != TCP_CONNECTED || !sim_one_in(one_in))
+            continue;
+        if (directions & SIM_OUTBOUND) flow_stall(&socket->output, ns);
+        if (directions & SIM_INBOUND) flow_stall(&socket->peer->output, ns);
+    }
 }
 
 /* ---- connecting ---- */
@@ -242,6 +260,7 @@ static void receive_segment(struct tcp_socket *socket, enum segment_kind kind)
             break_connection(socket, socket->state == TCP_CONNECTING ? ECONNREFUSED : ECONNRESET);
     } else if (is_gone || kind == SEGMENT_DATA) {
         socket->state = TCP_CLOSED;
+        socket->output.give_up_ns = 0; /* the peer would retransmit until it has the answer */
         (void)flow_send(&socket->output, SEGMENT_RESET, 0);
     } else if (kind == SEGMENT_SYN_ACK) {
         socket->state = TCP_CONNECTED;
@@ -270,6 +289,13 @@ static size_t window_bytes(void)
 
     if (!bytes) bytes = (size_t)sim_knob_scale("tcp_window_kib", 16, 2048) * 1024;
     return bytes;
+}
+
+bool tcp_may_give_up(const struct flow *flow)
+{
+    const struct tcp_socket *receiver = ((const struct tcp_socket *)flow)->peer;
+
+    return receiver->state != TCP_CONNECTING && receiver->unread_bytes < window_bytes();
 }
 
 static int poll_tcp(const struct open_file *file)

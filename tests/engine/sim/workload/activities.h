@@ -16,10 +16,13 @@ extern const struct activity wait_cancellers, queue_watchers, value_borrowers;
 extern const struct activity memory_rivals;
 extern const struct activity filter_users;
 extern const struct activity value_compressors;
+extern const struct activity message_senders, job_workers, once_workers, lock_waiters, shard_users;
 
 /* Whether the seed turns secure delete on, which rules out compression dictionaries. */
 bool erases_secrets(void);
 /* Whether the seed shards names, after which sdb_kinds_copy refuses the database. */
 bool shards_names(void);
+/* Whether the seed starts shard groups, which has the same effect. */
+bool starts_shards(void);
 
 #endif

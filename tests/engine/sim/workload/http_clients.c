@@ -5,14 +5,12 @@
  * Each key is put once. A cluster's reads are linearizable, so on every member they must find a key
  * that was acknowledged or found before. A key whose put was refused must never be found.
  */
-#include <sdb/client.h>
 #include <string.h>
 
 #include "tests/engine/sim/workload/activities.h"
-#include "tests/engine/sim/workload/replicated.h"
+#include "tests/engine/sim/workload/cluster/http_session.h"
 
 #define KEYSPACE "http"
-#define PATIENCE_NS (8 * SIM_SECOND)
 
 enum { KEYS_MAX = 16384, RECENT_KEYS = 6, TEXT_BYTES = 40 };
 
@@ -28,10 +26,7 @@ struct http_model {
 
 struct session {
     struct http_model *model;
-    struct client *client;
-    sdb_client *http;
-    unsigned machine;
-    uint64_t deadline_ns;
+    struct http_session http;
 };
 
 /* The key is its own value. */
@@ -57,33 +52,13 @@ static void check_answer(struct http_model *model, const char *reader, unsigned 
 
 /* ---- requests ---- */
 
-static int is_cancelled(void *context)
-{
-    const struct session *s = context;
-
-    return !client_goes_on(s->client) || sim_now_ns() > s->deadline_ns;
-}
-
 static sdb_status request(struct session *s, const char *method, unsigned number, sdb_slice body,
                           sdb_slice *out_reply)
 {
     char target[TEXT_BYTES];
-    sdb_status status;
 
     (void)snprintf(target, sizeof target, "/v1/kv/" KEYSPACE "/key%u", number);
-    s->deadline_ns = sim_now_ns() + PATIENCE_NS;
-    status = sdb_client_call(s->http, method, target, body, out_reply);
-    sim_trace("%s %s on machine %u: %s %s", method, target, s->machine, sdb_status_name(status),
-              status < 0 ? sdb_errmsg() : "");
-    switch (status) {
-    case SDB_IO: /* also while a server is not listening yet */
-    case SDB_PEER:
-    case SDB_CANCELLED:
-    case SDB_TIMEOUT:
-    case SDB_IN_DOUBT:
-    case SDB_READONLY: return status;
-    default: return judge(&(struct client){.name = s->client->name}, method, status);
-    }
+    return http_judge(&s->http, http_request(&s->http, method, target, body, out_reply));
 }
 
 static bool put_key(struct session *s)
@@ -96,9 +71,10 @@ static bool put_key(struct session *s)
     const sdb_status status = request(s, "PUT", number, key_text(number, room), NULL);
 
     if (status > 0) sim_fail("a PUT returned %s", sdb_status_name(status));
-    if (status == SDB_OK && world->topology == TOPOLOGY_REPLICAS && s->machine != DATABASE_MACHINE)
+    if (status == SDB_OK && world->topology == TOPOLOGY_REPLICAS &&
+        s->http.machine != DATABASE_MACHINE)
         sim_fail("a replica has accepted a PUT");
-    key->is_refused = status == SDB_BUSY || status == SDB_READONLY;
+    key->is_refused = is_refusal(status);
     if (key->is_refused && key->certain_moment)
         sim_fail("the put of the HTTP key %u was refused, but was visible", number);
     if (status != SDB_OK) return false;
@@ -110,7 +86,7 @@ static bool put_key(struct session *s)
 static bool get_key(struct session *s)
 {
     const bool is_cluster = world->topology == TOPOLOGY_CLUSTER;
-    const uint64_t moment = is_cluster || s->machine == DATABASE_MACHINE ? next_moment() : 0;
+    const uint64_t moment = is_cluster || s->http.machine == DATABASE_MACHINE ? next_moment() : 0;
     const unsigned count = s->model->count;
     const unsigned age = (unsigned)sim_below(count < RECENT_KEYS ? count : RECENT_KEYS);
     const unsigned number = count - 1 - age;
@@ -119,7 +95,7 @@ static bool get_key(struct session *s)
     const sdb_status status = request(s, "GET", number, slice_of("", 0), &value);
 
     if (status < 0) return false;
-    check_answer(s->model, s->client->name, number, status == SDB_OK ? &value : NULL, moment);
+    check_answer(s->model, s->http.name, number, status == SDB_OK ? &value : NULL, moment);
     if (status == SDB_OK && is_cluster && !key->certain_moment) key->certain_moment = next_moment();
     sim_count("HTTP gets");
     return true;
@@ -127,19 +103,14 @@ static bool get_key(struct session *s)
 
 static void run_session(struct worker *worker)
 {
-    struct session s = {worker->model, worker->client,
-                        .machine = DATABASE_MACHINE + (unsigned)sim_below(world->member_count)};
-    const sdb_client_options options = {sizeof options, .is_cancelled = is_cancelled,
-                                        .context = &s};
-    char url[ADDRESS_BYTES];
+    struct session s = {.model = worker->model};
 
     /* A few requests for each step of the other activities, however fast the network is. */
     (void)sim_await(&world->steps, SIM_SECOND);
-    format_address("http://", s.machine, HTTP_PORT, url);
-    if (!SUCCEEDS(s.client, sdb_client_open(url, &options, &s.http))) return;
-    for (uint64_t left = sim_scale(1, 8); left && client_goes_on(s.client); left--)
+    if (!http_open(&s.http, worker->client, any_member_machine())) return;
+    for (uint64_t left = sim_scale(1, 8); left && client_goes_on(worker->client); left--)
         if (!(!s.model->count || sim_one_in(2) ? put_key(&s) : get_key(&s))) break;
-    sdb_client_close(s.http);
+    http_close(&s.http);
 }
 
 /* ---- the model ---- */

@@ -8,12 +8,17 @@
  */
 #include "tests/engine/sim/workload/nemesis.h"
 
+#include "tests/engine/sim/workload/cluster/partial_failures.h"
+
 #define POLL_NS (20 * SIM_MS)
 #define EVENT_GAP_MAX_NS (3 * SIM_SECOND)
 #define RUN_MAX_NS (60 * SIM_SECOND)
 #define FAULT_MAX_NS (8 * SIM_SECOND)
+#define PARTIAL_FAILURE_MAX_NS (40 * SIM_SECOND)
 /* Twice this is less than the step back that the expiry clock hides. */
 #define SKEW_MAX_NS (2 * SIM_SECOND)
+
+enum { STEPS_AFTER_OUTAGE = 40 };
 
 struct event {
     const char *name; /* of its knob and its counter */
@@ -125,6 +130,11 @@ static void reset_connections(struct participant *victim)
     sim_network_reset(victim->machine);
 }
 
+static void fail_partly(struct participant *victim)
+{
+    (void)inject_partial_failure(victim->machine, sim_scale(200 * SIM_MS, PARTIAL_FAILURE_MAX_NS));
+}
+
 /* A cluster must survive the loss of one disk, and a replica that of its own. */
 static void lose_disk(struct participant *victim)
 {
@@ -151,6 +161,7 @@ static const struct event events[] = {
     {"partitions", 60, FAULT_NETWORK, isolate},
     {"partial_partitions", 50, FAULT_NETWORK, cut_some_links},
     {"resets", 40, FAULT_NETWORK, reset_connections},
+    {"partial_failures", 60, FAULT_NETWORK, fail_partly},
     {"lost_disks", 25, FAULT_NETWORK, lose_disk},
 };
 
@@ -168,8 +179,28 @@ static void end_faults(struct participant *p, uint64_t time_ns)
     }
 }
 
+void nemesis_end_faults(struct nemesis *nemesis)
+{
+    end_partial_failures();
+    sim_network_heal();
+    for (unsigned i = 0; i < nemesis->count; i++) {
+        struct participant *p = &nemesis->participants[i];
+
+        end_faults(p, SIM_FOREVER);
+        if (p->process) sim_process_stop(p->process, 0);
+    }
+}
+
+void note_fault(unsigned kinds, uint64_t ns)
+{
+    world->faults |= kinds;
+    world->last_event_moment = next_moment();
+    if (kinds && world->faults_end_ns < sim_now_ns() + ns) world->faults_end_ns = sim_now_ns() + ns;
+}
+
 void nemesis_tend(struct nemesis *nemesis)
 {
+    tend_partial_failures();
     for (unsigned i = 0; i < nemesis->count; i++) {
         struct participant *p = &nemesis->participants[i];
 
@@ -218,24 +249,38 @@ static void inject_one(struct nemesis *nemesis)
     if (!victim) return;
     sim_trace("event: %s, for %s", chosen->name, victim->name);
     sim_count(chosen->name);
-    world->faults |= chosen->fault;
-    world->last_event_moment = next_moment();
-    if (chosen->fault) world->faults_end_ns = sim_now_ns() + FAULT_MAX_NS;
+    note_fault(chosen->fault, FAULT_MAX_NS);
     chosen->inject(victim);
+}
+
+static bool has_faults(void)
+{
+    return sim_flag("faults", 85);
+}
+
+static void run_until(struct nemesis *nemesis, uint64_t step, uint64_t gap, uint64_t end_ns)
+{
+    while (world->steps < step && sim_now_ns() < end_ns) {
+        await_steps(nemesis, sim_one_in(3) ? 0 : sim_below(gap));
+        if (has_faults()) inject_one(nemesis);
+    }
 }
 
 void nemesis_run(struct nemesis *nemesis)
 {
     const uint64_t steps = (uint64_t)sim_knob("steps", 10, 500);
     const uint64_t gap = 2 * steps / (uint64_t)sim_knob("events", 1, 30) + 1;
-    const bool has_faults = sim_flag("faults", 85);
+    uint64_t end_ns = RUN_MAX_NS;
 
     for (unsigned i = 0; has_clock_steps() && i < world->member_count; i++)
         set_clock(&nemesis->participants[i]);
-    while (world->steps < steps && sim_now_ns() < RUN_MAX_NS) {
-        await_steps(nemesis, sim_one_in(3) ? 0 : sim_below(gap));
-        if (has_faults) inject_one(nemesis);
+    if (nemesis->run_outage && has_faults()) {
+        run_until(nemesis, sim_below(steps), gap, RUN_MAX_NS / 2);
+        nemesis->run_outage(nemesis);
+        await_steps(nemesis, STEPS_AFTER_OUTAGE);
+        end_ns = sim_now_ns() + RUN_MAX_NS / 2;
     }
+    run_until(nemesis, steps, gap, end_ns);
 }
 
 void nemesis_crash_all(struct nemesis *nemesis)
@@ -255,13 +300,7 @@ void nemesis_calm_down(struct nemesis *nemesis)
     sim_trace("the faults end");
     world->phase = PHASE_PROBE;
     world->faults_end_ns = sim_now_ns();
-    for (unsigned i = 0; i < nemesis->count; i++) {
-        struct participant *p = &nemesis->participants[i];
-
-        end_faults(p, SIM_FOREVER);
-        for (unsigned to = 0; to < SIM_MACHINES_MAX; to++) sim_network_cut(p->machine, to, 0);
-        if (p->process) sim_process_stop(p->process, 0);
-    }
+    nemesis_end_faults(nemesis);
     for (unsigned i = 0; i < nemesis->count; i++)
         while (sim_process_is_alive(nemesis->participants[i].process) &&
                !nemesis->participants[i].is_idle)

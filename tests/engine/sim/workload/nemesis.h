@@ -20,12 +20,17 @@ struct nemesis {
     struct participant participants[CLIENTS_MAX];
     unsigned count;
     void (*start)(struct participant *participant, unsigned number); /* sets `process` */
+    void (*run_outage)(struct nemesis *nemesis); /* optional; once, in place of other faults */
 };
 
 /* Restarts the clients that have ended, and ends the faults whose time is up. */
 void nemesis_tend(struct nemesis *nemesis);
 /* Returns when the clients have done their steps. They are still working. */
 void nemesis_run(struct nemesis *nemesis);
+/* Ends the faults that last for a time. */
+void nemesis_end_faults(struct nemesis *nemesis);
+/* Records a fault of these kinds, which ends within `ns`. */
+void note_fault(unsigned kinds, uint64_t ns);
 /* Kills all clients, by power loss if the run has that. */
 void nemesis_crash_all(struct nemesis *nemesis);
 /* Ends all faults, begins PHASE_PROBE, and waits until each client is idle or gone. */

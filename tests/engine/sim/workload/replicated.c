@@ -7,6 +7,8 @@
  */
 #include "tests/engine/sim/workload/replicated.h"
 
+#include "tests/engine/sim/workload/cluster/outage_checks.h"
+
 #define POLL_NS (20 * SIM_MS)
 /* A snapshot has one chunk in flight, which takes minutes with tiny chunks on a slow network. */
 #define CONVERGENCE_NS (1200 * SIM_SECOND)
@@ -94,6 +96,8 @@ void run_replicated(void)
     members = sim_allocate(world->member_count * sizeof *members);
     nemesis->count = world->member_count;
     nemesis->start = start_member;
+    if (world->topology == TOPOLOGY_CLUSTER && sim_flag("outage", 20))
+        nemesis->run_outage = run_outage;
     for (unsigned i = 0; i < nemesis->count; i++) {
         struct participant *p = &nemesis->participants[i];
 
@@ -108,7 +112,10 @@ void run_replicated(void)
     }
     await_process(sim_process_start("creator", DATABASE_MACHINE, create_database, world));
     world->is_forming = !sim_flag("faults_while_joining", 25);
-    if (world->is_forming) await_members(nemesis, false);
+    if (world->is_forming) {
+        await_members(nemesis, false);
+        set_up_models();
+    }
     world->has_formed = world->is_forming;
     world->is_forming = false;
     nemesis_run(nemesis);

@@ -31,6 +31,16 @@ static inline char *format_address(const char *scheme, unsigned machine, unsigne
     return out_text;
 }
 
+static inline uint64_t election_timeout_ns(void)
+{
+    return (uint64_t)sim_knob_scale("election_ms", 100, 1000) * SIM_MS;
+}
+
+static inline unsigned any_member_machine(void)
+{
+    return DATABASE_MACHINE + (unsigned)sim_below(world->member_count);
+}
+
 /* The body of a member's process. */
 void *run_member(void *member);
 

@@ -169,7 +169,8 @@ static bool copy_database(struct sql_model *model, struct connection *c)
     int64_t count;
     bool is_ok;
 
-    if (shards_names() || !SUCCEEDS(&copy, sdb_open(":memory:", &options, &copy.db))) return false;
+    if (shards_names() || starts_shards()) return false;
+    if (!SUCCEEDS(&copy, sdb_open(":memory:", &options, &copy.db))) return false;
     is_ok = connection_open(&to, &sql_options) && run_sql(&to, "BEGIN") == SDB_OK &&
             run_sql(c, "BEGIN") == SDB_OK &&
             query_integer(c, &count, "SELECT count(*) FROM sqlite_schema");

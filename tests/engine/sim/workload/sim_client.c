@@ -5,7 +5,7 @@
 #include "index/kv/core/txn_expiry.h"
 #include "tests/engine/sim/workload/activities.h"
 
-enum { WORKERS_MAX = 45 };
+enum { WORKERS_MAX = 54 };
 
 /* A follower seldom tries to write, or its refused steps would use up the run. */
 enum { FOLLOWER_POLLS = 40 };
@@ -25,6 +25,7 @@ const struct activity *const activities[] = {
     &slow_committers, &long_retriers, &lease_holders, &name_racers,
     &wait_cancellers, &queue_watchers, &blind_overwriters, &value_borrowers,
     &value_compressors,
+    &message_senders, &job_workers, &once_workers, &lock_waiters, &shard_users,
     NULL};
 
 _Static_assert(sizeof activities / sizeof(const struct activity *) <= ACTIVITIES_MAX,
@@ -66,12 +67,18 @@ void client_sleep(const struct client *client, uint64_t ns)
         sim_sleep(end_ns - sim_now_ns() < SLEEP_SLICE_NS ? end_ns - sim_now_ns() : SLEEP_SLICE_NS);
 }
 
+void client_await_steps_for(const struct client *client, uint64_t count, uint64_t ns)
+{
+    const uint64_t due = world->steps + count, start_ns = sim_now_ns();
+
+    for (; client_goes_on(client) && world->steps < due && sim_now_ns() - start_ns < ns;
+         sim_progress())
+        (void)sim_await(&world->steps, SLEEP_SLICE_NS);
+}
+
 void client_await_steps(const struct client *client, uint64_t count)
 {
-    const uint64_t due = world->steps + count;
-
-    for (; client_goes_on(client) && world->steps < due; sim_progress())
-        (void)sim_await(&world->steps, SLEEP_SLICE_NS);
+    client_await_steps_for(client, count, SIM_FOREVER);
 }
 
 static void *run_worker(void *context)
@@ -201,6 +208,12 @@ void create_models(struct client *client)
     for (size_t i = 0; activities[i]; i++)
         if (activities[i]->create && thread_count(activities[i]))
             world->models[i] = activities[i]->create(client);
+}
+
+void set_up_models(void)
+{
+    for (size_t i = 0; activities[i]; i++)
+        if (world->models[i] && activities[i]->set_up) activities[i]->set_up(world->models[i]);
 }
 
 void models_lose_power(void)

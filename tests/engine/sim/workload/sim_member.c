@@ -39,7 +39,7 @@ static void set_number(sdb_server_config *config, const char *name, int64_t valu
 
 static void configure_cluster(sdb_server_config *config)
 {
-    const int64_t election_ms = sim_knob_scale("election_ms", 100, 1000);
+    const int64_t election_ms = (int64_t)(election_timeout_ns() / SIM_MS);
     const unsigned number = sim_machine_self() - DATABASE_MACHINE;
     char addresses[MEMBERS_MAX][ADDRESS_BYTES], others[sizeof addresses];
 
@@ -97,6 +97,7 @@ static sdb_server_config *new_config(void)
     set_number(config, "workers", sim_knob("server_workers", 1, 4), "");
     set_number(config, "ready.min_free", 0, "");
     set_number(config, "log.slow_callback", 0, "");
+    if (sim_flag("request_log", 30)) REQUIRE(sdb_server_config_set(config, "log.requests", "on"));
     if (world->topology == TOPOLOGY_CLUSTER) configure_cluster(config);
     else configure_replication(config);
     return config;
@@ -165,6 +166,7 @@ static void log_line(void *context, const char *line)
     if (strstr(line, "streaming") && !is_chained()) world->known_members |= own_bit();
     (void)is_turned_away(line);
     if (strstr(line, "copying")) sim_count("snapshots of replicas");
+    while (world->log_stalled_until_ns[sim_machine_self()] > sim_now_ns()) sim_sleep(POLL_NS);
 }
 
 static void log_replica_line(void *context, int is_warning, const char *line)
@@ -277,6 +279,8 @@ static void work(struct running_member *m)
     struct sim_thread *activities_thread = sim_thread_start("activities", run_activities, client);
 
     for (; client_goes_on(client); wait_a_little()) {
+        if (client->cluster_server && client_leads(client))
+            world->leader_machine = sim_machine_self();
         if (client->is_readonly && sim_one_in(10)) check_write_is_refused(client);
         if (m->replica && sim_one_in(4)) check_catching_up(m);
         if (is_old() && world->steps >= m->member->upgrade_step) leave_to_upgrade();

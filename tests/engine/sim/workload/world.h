@@ -55,6 +55,8 @@ struct world {
     uint64_t faults_end_ns;    /* by then, all that have been injected have ended */
     uint64_t steps;            /* of activities that write */
     uint64_t idle_until_ns;
+    uint64_t log_stalled_until_ns[SIM_MACHINES_MAX]; /* its server's log callback blocks */
+    unsigned leader_machine;   /* of a cluster: the last one that was seen to lead */
     uint64_t moment;           /* a logical clock */
     uint64_t durable_moment;   /* what was seen before it survives power loss */
     uint64_t last_stop_moment; /* when a process was last stopped */
@@ -98,6 +100,8 @@ struct activity {
 
     /* Only `step` is required. `create` runs once, without faults, and returns the model. */
     void *(*create)(struct client *client);
+    /* Runs in the supervisor if the members form without faults, before they work. */
+    void (*set_up)(void *model);
     /* Another activity whose model this one uses. */
     const struct activity *shares_with;
     void (*step)(struct worker *worker);
@@ -205,9 +209,12 @@ bool client_goes_on(const struct client *client);
 void client_sleep(const struct client *client, uint64_t ns);
 /* Waits for so many steps of the activities that write. It returns early in the same way. */
 void client_await_steps(const struct client *client, uint64_t count);
+/* The same, for at most `ns`. */
+void client_await_steps_for(const struct client *client, uint64_t count, uint64_t ns);
 /* After the faults: fails unless each activity that writes gets through a step without an error. */
 void require_progress(struct client *client);
 void create_models(struct client *client);
+void set_up_models(void);
 void models_lose_power(void);
 void conclude_models(struct client *client);
 /* Runs `verify` of activities[index], if the seed has chosen it. False after an error. */
