@@ -17,6 +17,7 @@
 #define DATABASE_PATH "/data/db"
 #define ARCHIVE_PATH "/backup/archive"
 #define PROBE_KEYSPACE "probe"
+#define SHARDED_PROBE_KEYSPACE "sharded_probe"
 #define SECRET_TEXT "PLAINTXT" /* in values; no file of an encrypted database may have it */
 
 /* So long after the faults have ended, their effects must have ended too. */
@@ -56,6 +57,7 @@ struct world {
     uint64_t steps;            /* of activities that write */
     uint64_t idle_until_ns;
     uint64_t log_stalled_until_ns[SIM_MACHINES_MAX]; /* its server's log callback blocks */
+    bool has_sharded_probe;    /* SHARDED_PROBE_KEYSPACE exists */
     unsigned leader_machine;   /* of a cluster: the last one that was seen to lead */
     uint64_t moment;           /* a logical clock */
     uint64_t durable_moment;   /* what was seen before it survives power loss */

@@ -6,7 +6,8 @@
  *
  * - each member answers /health,
  * - each member gets a small and a large write through, unless its /ready fails at least once,
- * - the members that the failure spares get them through, whatever /ready says.
+ * - the members that the failure spares get them through, whatever /ready says, and also a large
+ *   write to a shard.
  *
  * The activities are idle meanwhile, or their steps would make tens of seconds too costly. The
  * requests that they have begun go on.
@@ -26,7 +27,14 @@
 enum { WINDOW_ELECTIONS = 20, PROBES_PER_WINDOW = 20, TIMEOUTS_PER_WINDOW = 6 };
 enum { LARGE_BYTES = 4 * SMALL_SEGMENT_BYTES };
 
-enum probe_kind { PROBE_HEALTH, PROBE_READY, PROBE_SMALL_WRITE, PROBE_LARGE_WRITE, PROBE_KINDS };
+enum probe_kind {
+    PROBE_HEALTH,
+    PROBE_READY,
+    PROBE_SMALL_WRITE,
+    PROBE_LARGE_WRITE,
+    PROBE_SHARDED_WRITE,
+    PROBE_KINDS
+};
 
 static const struct {
     const char *method, *target;
@@ -34,7 +42,8 @@ static const struct {
 } requests[PROBE_KINDS] = {{"GET", "/health", 0},
                            {"GET", "/ready", 0},
                            {"PUT", "/v1/kv/" PROBE_KEYSPACE "/small", 8},
-                           {"PUT", "/v1/kv/" PROBE_KEYSPACE "/large", LARGE_BYTES}};
+                           {"PUT", "/v1/kv/" PROBE_KEYSPACE "/large", LARGE_BYTES},
+                           {"PUT", "/v1/kv/" SHARDED_PROBE_KEYSPACE "/large", LARGE_BYTES}};
 
 struct probe {
     struct sim_thread *thread;
@@ -78,6 +87,7 @@ static bool gets_through(unsigned machine, const char *method, const char *targe
 
 static bool probe_once(unsigned machine, enum probe_kind kind)
 {
+    if (kind == PROBE_SHARDED_WRITE && !world->has_sharded_probe) return true;
     return gets_through(machine, requests[kind].method, requests[kind].target,
                         requests[kind].body_bytes);
 }
@@ -101,7 +111,8 @@ static void *run_probe(void *context)
 static bool member_works(unsigned machine)
 {
     return probe_once(machine, PROBE_READY) && probe_once(machine, PROBE_SMALL_WRITE) &&
-           gets_through(machine, "GET", requests[PROBE_SMALL_WRITE].target, 0);
+           gets_through(machine, "GET", requests[PROBE_SMALL_WRITE].target, 0) &&
+           probe_once(machine, PROBE_SHARDED_WRITE);
 }
 
 /* Returns false if that takes too long, as it may when a member needs a snapshot. */
@@ -159,6 +170,7 @@ static void check_window(const struct outage *outage)
         if (stuck && !is_recent(outage, probes[PROBE_READY].failure_ns))
             sim_fail("%s has been ready for %" PRIu64 " s, in which no %s write got through", name,
                      seconds, stuck);
+        if (!stuck && !is_recent(outage, probes[PROBE_SHARDED_WRITE].success_ns)) stuck = "sharded";
         if (stuck && outage->survivors == SURVIVORS_ALL)
             sim_fail("%s has got no %s write through for %" PRIu64
                      " s, although new connections work", name, stuck, seconds);

@@ -16,6 +16,7 @@
 
 #define KEYSPACE "sharded"
 #define KEYSPACE_TARGET "/v1/shards/keyspaces/" KEYSPACE
+#define PROBE_TARGET "/v1/shards/keyspaces/" SHARDED_PROBE_KEYSPACE
 #define KEY_SUFFIX "." SECRET_TEXT
 #define SETTLE_POLL_NS (100 * SIM_MS)
 
@@ -50,6 +51,11 @@ static bool is_by_range(void)
 static unsigned group_count(void)
 {
     return (unsigned)sim_knob("shard_groups", 2, 3);
+}
+
+static unsigned first_shard_count(void)
+{
+    return is_by_range() ? 1 : 2 * group_count();
 }
 
 static unsigned page_count(const struct shard_model *model)
@@ -216,8 +222,7 @@ static void create_sharded_keyspace(struct shard_model *model, struct http_sessi
     const sdb_status status = http_json(
         session, "PUT", KEYSPACE_TARGET, NULL,
         "{\"strategy\":\"%s\",\"shards\":%u,\"groups\":%u,\"replicas\":%u}",
-        is_by_range() ? "range" : "hash", is_by_range() ? 1 : 2 * group_count(), group_count(),
-        REPLICAS);
+        is_by_range() ? "range" : "hash", first_shard_count(), group_count(), REPLICAS);
 
     if (status == SDB_OK || status == SDB_EXISTS) model->is_created = true;
     else if (status != SDB_INVALID || !strstr(sdb_errmsg(), "need as many nodes"))
@@ -232,7 +237,7 @@ static uint64_t split_shard(struct http_session *session)
         is_by_range() ? http_json(session, "POST", KEYSPACE_TARGET "/split", &reply,
                                   "{\"key\":\"%u\"}", 1 + (unsigned)sim_below(COUNTERS - 1))
                       : http_json(session, "POST", KEYSPACE_TARGET "/split", &reply,
-                                  "{\"shard\":%u}", 1 + (unsigned)sim_below(2 * group_count()));
+                                  "{\"shard\":%u}", 1 + (unsigned)sim_below(first_shard_count()));
 
     if (status == SDB_LIMIT && strstr(sdb_errmsg(), "one slot")) return 0;
     return http_judge(session, status) == SDB_OK ? reply_number(reply, "shard") : 0;
@@ -250,8 +255,8 @@ static bool move_shard(struct http_session *session, uint64_t shard, uint64_t gr
 
 static bool rearrange_shards(struct http_session *session)
 {
-    const uint64_t shard = sim_one_in(2) ? split_shard(session)
-                           : is_by_range() ? 1 : 1 + sim_below(2 * group_count());
+    const uint64_t shard =
+        sim_one_in(2) ? split_shard(session) : 1 + sim_below(first_shard_count());
 
     return shard && move_shard(session, shard, 1 + sim_below(group_count()));
 }
@@ -303,6 +308,9 @@ static void start_shards(void *context)
     if (sim_flag("shards_start_late", 20) || !http_open(&session, NULL, DATABASE_MACHINE)) return;
     create_sharded_keyspace(model, &session);
     if (model->is_created && is_by_range()) (void)move_shard(&session, split_shard(&session), 2);
+    world->has_sharded_probe =
+        model->is_created &&
+        http_judge(&session, http_json(&session, "PUT", PROBE_TARGET, NULL, "{}")) == SDB_OK;
     (void)await_settled_shards(&session);
     http_close(&session);
 }
