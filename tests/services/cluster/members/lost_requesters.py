@@ -210,7 +210,7 @@ def probe(cluster):
 def old_leader(cluster):
     leader, follower = prepare(cluster)
     check_probe(follower, lambda data: data.replace(b"/peer/probe", b"/peer/other"))
-    assert "/console/grid.js" in leader.log()
+    wait_for(lambda: "/console/grid.js" in leader.log(), "the line of the request")
 
 
 def main(sdb, scenario):
