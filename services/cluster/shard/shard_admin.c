@@ -156,6 +156,23 @@ static void restart_group(const struct shard_catalog *catalog, struct shard_grou
     ASIDE(sdb__shard_place(group, &chosen));
 }
 
+/*
+ * A group that loses a node while it forms may never have a quorum again. It has no data yet, so a
+ * node without a replica founds it anew. The others then delete theirs, as after a second founding.
+ */
+static void found_again(struct shard_group *group, struct node_set *chosen)
+{
+    for (size_t i = 0; i < chosen->count; i++) {
+        const uint64_t founder = chosen->ids[i];
+
+        if (group_position(group, founder) < group->node_count) continue;
+        chosen->ids[i] = chosen->ids[0];
+        chosen->ids[0] = founder;
+        group->raft_id = 0;
+        return;
+    }
+}
+
 bool sdb__shard_repair(struct shard_catalog *catalog, const struct node_set *nodes)
 {
     bool has_changed = false;
@@ -170,6 +187,7 @@ bool sdb__shard_repair(struct shard_catalog *catalog, const struct node_set *nod
         }
         if (!sdb__shard_can_repair(group, nodes)) continue;
         chosen = choose_nodes(catalog, group, nodes, group->replica_count);
+        if (group->state == GROUP_FORMING && group->raft_id) found_again(group, &chosen);
         /* Without enough spare nodes, a place stays open for the next node that joins. */
         for (uint32_t i = 0; chosen.count < group->replica_count; i++)
             if (!set_has(nodes, group->nodes[i])) chosen.ids[chosen.count++] = group->nodes[i];

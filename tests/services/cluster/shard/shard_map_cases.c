@@ -108,6 +108,26 @@ START_TEST(catalog_format_1_is_read_and_written)
 }
 END_TEST
 
+START_TEST(a_group_that_loses_a_node_while_it_forms_is_founded_again)
+{
+    const struct node_set nodes = {3, {11, 12, 13}}; /* 13 has replaced 10 */
+    struct shard_catalog *catalog = NULL;
+
+    SUCCEEDS(sdb__shard_catalog_decode(&sdb__mem_default, (sdb_slice){NULL, 0}, &catalog));
+    catalog->group_count = 2;
+    catalog->groups[1] = (struct shard_group){GROUP_FORMING, 77, 3, 3, {10, 11, 12}};
+    catalog->groups[2] = (struct shard_group){GROUP_READY, 88, 3, 3, {10, 11, 12}};
+    ck_assert(sdb__shard_repair(catalog, &nodes));
+    ck_assert_uint_eq(catalog->groups[1].raft_id, 0);
+    ck_assert_uint_eq(catalog->groups[1].nodes[0], 13);
+    ck_assert(group_wants(&catalog->groups[1], 11) && group_wants(&catalog->groups[1], 12));
+    ck_assert_uint_eq(catalog->groups[2].raft_id, 88);
+    ck_assert(group_wants(&catalog->groups[2], 13));
+    ck_assert(!sdb__shard_repair(catalog, &nodes));
+    sdb__shard_catalog_free(catalog);
+}
+END_TEST
+
 TCase *shard_map_cases(void)
 {
     TCase *cases = tcase_create("map");
@@ -117,5 +137,6 @@ TCase *shard_map_cases(void)
     tcase_add_test(cases, a_directory_holds_exactly_its_keys);
     tcase_add_test(cases, a_plan_is_even_and_no_group_both_gives_and_takes);
     tcase_add_test(cases, catalog_format_1_is_read_and_written);
+    tcase_add_test(cases, a_group_that_loses_a_node_while_it_forms_is_founded_again);
     return cases;
 }
