@@ -138,7 +138,8 @@ void sdb__client_abandon(sdb_client *client)
     if (!client->call) return;
     sdb__http_call_cancel(client->call);
     client->call = NULL;
-    ASIDE(sdb__loop_turn(client->loop, 0)); /* closes the socket, so that the server notices */
+    /* The server must notice. One turn flushes the stream, and the next one closes its socket. */
+    for (int turn = 0; turn < 2; turn++) ASIDE(sdb__loop_turn(client->loop, 0));
 }
 
 /* Runs one turn of a call. Returns SDB_END if the call has completed. */

@@ -75,6 +75,29 @@ START_TEST(a_waiter_that_leaves_gives_up_its_place)
 }
 END_TEST
 
+static int has_waiter(void *unused)
+{
+    (void)unused;
+    return server_metric("sdb_locks_waiters") > 0;
+}
+
+START_TEST(a_cancelled_call_gives_up_its_place_while_its_client_stays_open)
+{
+    sdb_client_options options = {.size = sizeof options, .is_cancelled = has_waiter};
+    sdb_client *client;
+
+    server_start(NULL, "");
+    EXPECT(call(ACQUIRE, LONG_WAIT), 200, "\"token\":1,");
+    options.token = WRITER;
+    OK(sdb_client_open(served.url, &options, &client));
+    IS(sdb_client_call(client, "POST", "/v1/locks/a/acquire", TEXT(LONG_WAIT), NULL),
+       SDB_CANCELLED);
+    WAIT_UNTIL(server_metric("sdb_locks_waiters") == 0);
+    sdb_client_close(client);
+    server_finish();
+}
+END_TEST
+
 START_TEST(a_restart_keeps_leases_tokens_and_kept_places)
 {
     static const char waiter[] = "{\"wait_ms\":600000,\"request_id\":\"w\",\"keep_ms\":600000}";
@@ -288,6 +311,7 @@ void add_lock_server_tests(Suite *suite)
 
     tcase_set_timeout(server, 20);
     tcase_add_test(server, a_waiter_that_leaves_gives_up_its_place);
+    tcase_add_test(server, a_cancelled_call_gives_up_its_place_while_its_client_stays_open);
     tcase_add_test(server, a_restart_keeps_leases_tokens_and_kept_places);
     tcase_add_test(server, every_write_checks_its_fence);
     tcase_add_test(server, a_release_during_a_write_stops_it_and_a_renewal_does_not);

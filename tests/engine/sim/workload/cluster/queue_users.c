@@ -180,8 +180,9 @@ static void poll_queue(struct queue *queue, struct client *client)
 
         if (sdb__json_next(&item)) take_delivery(queue, &session, item.value, poll_ns);
     }
+    /* A cancelled poll must end although its session stays open. */
+    if (status != SDB_OK) client_sleep(client, sim_scale(50 * SIM_MS, 3 * SIM_SECOND));
     http_close(&session);
-    if (status != SDB_OK) client_sleep(client, sim_scale(50 * SIM_MS, SIM_SECOND));
 }
 
 static void poll_jobs(struct worker *worker)
