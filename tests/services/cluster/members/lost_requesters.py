@@ -163,6 +163,20 @@ def leaving_clients(cluster):
         assert len(receive(client).json()["messages"]) == 1
 
 
+def leaving_pop(cluster):
+    leader = cluster.leader()
+    writer, consumer = leader.redis(), leader.redis()
+    with held_commit(cluster) as wait_for_commit:
+        writer.send(("RPUSH", "list", "item"))
+        wait_for_commit()
+        consumer.send(("BLPOP", "list", 0))
+        wait_for(lambda: gauge(leader, "sdb_resp_blocked_clients"), "the pop to block")
+        consumer.socket.shutdown(socket.SHUT_WR)
+        time.sleep(0.3)  # an earlier attempt would still serve a client that has half-closed
+    assert writer.read() == 1 and consumer.read() is None
+    assert writer.call("LPOP", "list") == "item"
+
+
 def stopped_follower(cluster):
     leader, follower = prepare(cluster)
     waits, token = start_waits(leader, follower)

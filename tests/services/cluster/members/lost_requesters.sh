@@ -12,6 +12,7 @@ script=tests/services/cluster/members/lost_requesters.py
 python_check "waits on dead streams take nothing, and end on both nodes" $script dead_streams
 python_check "what a client took as it left is given back" $script leaving_clients
 if [ "$(test_count 0 1)" = 1 ]; then
+    python_check "a blocking pop does not run after its client has left" $script leaving_pop
     python_check "a stopped follower's waits take nothing" $script stopped_follower
     python_check "nor do those of a silent follower that answers no pings" $script old_follower
     python_check "a follower reports a path that drops large packets" $script probe
