@@ -334,8 +334,12 @@ void sdb__tls_detach(struct net_stream *stream)
 static void fail_session(struct net_stream *stream)
 {
     long verification = SSL_get_verify_result(stream->tls->ssl);
+    const unsigned long code = ERR_peek_error();
     const char *reason = take_error();
 
+    stream->tls->met_expiry = verification == X509_V_ERR_CERT_HAS_EXPIRED ||
+                              (ERR_GET_LIB(code) == ERR_LIB_SSL &&
+                               ERR_GET_REASON(code) == SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED);
     if (verification != X509_V_OK) reason = X509_verify_cert_error_string(verification);
     if (stream->is_established) {
         sdb__stream_fail(stream, SDB_PEER, "TLS error in the connection with", reason);
@@ -355,6 +359,11 @@ static void handle_result(struct net_stream *stream, int result)
         sdb__stream_deliver(stream, NULL, 0);
     else if (error != SSL_ERROR_WANT_READ)
         fail_session(stream);
+}
+
+bool sdb__tls_met_expiry(const struct net_stream *stream)
+{
+    return stream->tls && stream->tls->met_expiry;
 }
 
 bool sdb__tls_ended_abruptly(const struct net_stream *stream)

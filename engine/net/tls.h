@@ -45,5 +45,7 @@ void sdb__tls_free(struct net_tls *tls);
 sdb_status sdb__tls_offer_http2(struct net_stream *stream);
 /* Selects "h2" if the client offers it. Call it in `accepted`. It ignores a plain stream. */
 void sdb__tls_accept_http2(struct net_stream *stream);
+/* Whether the stream has failed because its certificate, or the peer's, has expired. */
+bool sdb__tls_met_expiry(const struct net_stream *stream);
 
 #endif

@@ -28,6 +28,7 @@ struct tls_session {
     const uint8_t *input; /* received bytes that OpenSSL has not read yet */
     size_t input_size;
     bool sent_close_notify, accepts_http2;
+    bool met_expiry; /* it has failed because either end's certificate has expired */
     struct net_poller *unlocked; /* while the handshake runs without the loop's lock */
 };
 

@@ -157,6 +157,8 @@ struct api_request {
  * with an unknown outcome if the request may have committed.
  */
 void sdb__api_reply(struct api_request *request, int http_status, struct text_writer *json);
+/* Before the reply to a wait for changes: adds the header Sdb-Stale if the server is stale. */
+void sdb__api_mark_stale(struct api_request *request);
 /*
  * Sends {"error":MESSAGE,"code":CODE}. The code is the lower-case name of `status`. A 5xx reply
  * also has the member "outcome".

@@ -8,6 +8,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
+#include "services/core/leadership.h"
 #include "services/core/server_parts.h"
 
 int sdb__api_http_status(sdb_status status)
@@ -62,6 +63,13 @@ static void reply_without_memory(struct api_request *request, int http_status)
         sdb__http_reply_error(request->http, 503, "out of memory");
     else
         sdb__http_reply(request->http, 504, CONTENT_JSON, unknown, sizeof unknown - 1);
+}
+
+void sdb__api_mark_stale(struct api_request *request)
+{
+    const char *reason = sdb__server_staleness(request->server);
+
+    if (reason) (void)sdb__http_add_header(request->http, "Sdb-Stale", reason);
 }
 
 void sdb__api_reply(struct api_request *request, int http_status, struct text_writer *json)

@@ -170,11 +170,13 @@ static void answer_group(void *context, sdb_status status)
 
         next = link->next;
         if (!watch->is_covered) continue;
-        if (status != SDB_OK)
+        if (status != SDB_OK) {
             sdb__api_fail(remove_watch(watch), status);
-        else if (is_outdated(watch->index, group))
+        } else if (is_outdated(watch->index, group)) {
+            sdb__api_mark_stale(watch->request);
             sdb__http_reply(remove_watch(watch)->http, 200, CONTENT_JSON, answer->data,
                             answer->size);
+        }
     }
     writer_done(&group->answer);
     if (group->needs_read && !link_is_alone(&group->watches)) refresh_group(group);

@@ -37,6 +37,7 @@ struct forward_probe {
     unsigned failures;         /* in a row */
     uint64_t failing_since_ns;
     char problem[320]; /* or "" */
+    bool met_expiry;   /* the last dial has failed because of an expired certificate */
 };
 
 struct forwarder {
@@ -179,7 +180,7 @@ const char *sdb__cluster_problem_message(struct cluster *cluster, const char *re
  * NULL if forwarding works, if this node leads, and if no leader is known.
  */
 const char *sdb__forwarder_problem(struct cluster *cluster);
-/* Forgets the previous leader, and starts to probe the forwarder's current one. */
+/* Starts to probe the forwarder's current leader. Earlier failures stand until one passes. */
 void sdb__forward_probe_restart(struct cluster *cluster);
 void sdb__forward_probe_stop(struct cluster *cluster);
 /* The handler of CLUSTER_PROBE_PATH. */

@@ -174,6 +174,7 @@ static void on_probe_dialed(void *context, struct net_stream *stream, enum peer_
 
     probe->dial = NULL;
     probe->stream = stream;
+    probe->met_expiry = !stream && loss == PEER_EXPIRED;
     if (!stream) {
         if (loss == PEER_REFUSED) probe->is_old_release = false;
         fail_probe(cluster, reason);

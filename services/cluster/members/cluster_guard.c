@@ -196,7 +196,7 @@ static void note_answer(void *context, struct net_stream *stream, enum peer_loss
     if (stream) {
         probe->answers++;
         sdb__stream_abort(stream);
-    } else if (loss == PEER_REJECTED) {
+    } else if (peer_is_rejection(loss)) {
         (void)snprintf(probe->rejection, sizeof probe->rejection, "%s", reason);
     }
 }

@@ -56,8 +56,7 @@ static enum problem find_problem(struct cluster *cluster, const char **out_messa
     }
     *out_message = sdb__forwarder_problem(cluster);
     if (!*out_message) return PROBLEM_NONE;
-    /* OpenSSL has this word both for its own verdict and for the other end's alert. */
-    return strstr(*out_message, "expired") ? PROBLEM_CERTIFICATE_EXPIRED : PROBLEM_CANNOT_FORWARD;
+    return cluster->forwarder.path.met_expiry ? PROBLEM_CERTIFICATE_EXPIRED : PROBLEM_CANNOT_FORWARD;
 }
 
 unsigned sdb__cluster_problem(void *cluster)

@@ -229,7 +229,7 @@ static void after_seed_check(void *context, struct net_stream *stream, enum peer
 
     cluster->seed_check = NULL;
     if (stream) sdb__stream_abort(stream);
-    if (stream || loss != PEER_REJECTED) return;
+    if (stream || !peer_is_rejection(loss)) return;
     if (++cluster->seed_refusals < NODE_FINAL_REFUSALS) {
         check_seed(cluster);
         return;

@@ -4,8 +4,8 @@
  *
  * Heartbeats are small, have their own connection and wait for no disk. They therefore pass a link
  * that drops large packets, and a member whose disk hangs. This file watches the work itself: the
- * commit index on the leader, and the applied index on every member. It sends no message of its
- * own, and reports a fault only when that has lasted as long as a request may wait.
+ * commit index on the leader, and the applied index on every member. It reports a fault only when
+ * that has lasted as long as a request may wait.
  */
 #include "engine/base/mutant.h"
 #include "engine/cluster/raft/raft_resign.h"
@@ -72,6 +72,16 @@ static uint64_t measure_catch_up(struct raft_node *node, const sdb_raft_info *co
     return sum;
 }
 
+void sdb__node_health_note_busy(struct raft_node *node, uint64_t id)
+{
+    const sdb_raft_info core = node_core(node);
+    sdb_raft_progress progress = {.size = sizeof progress};
+
+    if (sdb_raft_get_progress(node->raft, id, &progress) && progress.match <= core.commit &&
+        (sdb_raft_config_roles(core.config, id) & SDB_RAFT_VOTER))
+        node->health.idle_ms = 0;
+}
+
 /* Time is counted in ticks, so that a stall of this node's own loop is not blamed on others. */
 static void time_commits(struct raft_node *node, const sdb_raft_info *core)
 {
@@ -112,10 +122,11 @@ static bool resign_if_stalled(struct raft_node *node, const sdb_raft_info *core)
 /* A fault of all links stalls each leader in turn, and none of them leads for long. */
 static bool has_stalled(const struct raft_node *node)
 {
-    const bool is_wary = node_now_ns(node) < node->health.wary_until_ns;
+    const struct node_health *health = &node->health;
 
-    return node->health.stalled_ms >
-           (is_wary ? node->options.election_timeout_ms : commit_patience_ms(node));
+    return health->stalled_ms > commit_patience_ms(node) ||
+           (node_now_ns(node) < health->wary_until_ns && !sdb__node_is_applying_large(node) &&
+            health->idle_ms > node->options.election_timeout_ms);
 }
 
 /* The others can commit without this member's disk, but then it can finish no write. */
@@ -136,6 +147,27 @@ static void leave_hung_disk(struct raft_node *node, const sdb_raft_info *core)
                   " ms so far", log_hangs ? "a write to the Raft log" : "applying a commit",
                   (now_ns - (log_hangs ? node->storage.started_ns : node->health.target_ns)) /
                       NET_MS);
+}
+
+/* ---- On a follower ---- */
+
+/* One message can take long on a slow link, which the leader must not mistake for a broken one. */
+static void report_receiving(struct raft_node *node, const sdb_raft_info *core)
+{
+    const struct peer_node *leader = sdb__node_find_peer(node, core->leader);
+    const bool is_group = node->options.send != NULL;
+    const enum peer_channel channels[] = {
+        is_group ? PEER_CHANNEL_SHARD_LOG : PEER_CHANNEL_RAFT_LOG,
+        is_group ? PEER_CHANNEL_SHARD_SNAPSHOT : PEER_CHANNEL_SNAPSHOT};
+    bool is_receiving = false;
+
+    for (size_t i = 0; leader && i < sizeof channels / sizeof *channels; i++)
+        is_receiving |= sdb__peer_is_receiving(node->transport, channels[i], &leader->address,
+                                               node->health.ticked_ns);
+    node->health.ticked_ns = node_now_ns(node);
+    if (is_receiving)
+        (void)sdb__node_send(node, leader,
+                             (struct node_message){.type = MESSAGE_KEEPALIVE, .id = core->term});
 }
 
 /* ---- On every member ---- */
@@ -195,6 +227,8 @@ void sdb__node_health_tick(struct raft_node *node)
         sdb__node_health_note_report(node, core.commit);
         time_commits(node, &core);
         if (resign_if_stalled(node, &core)) core = node_core(node);
+    } else if (node->transport) {
+        report_receiving(node, &core);
     }
     time_applies(node, &core);
     if (core.role == SDB_RAFT_LEADER) leave_hung_disk(node, &core);

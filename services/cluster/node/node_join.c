@@ -77,7 +77,7 @@ static void retry_join(struct raft_node *node)
 void sdb__node_on_join_lost(struct raft_node *node, enum peer_loss loss, const char *reason)
 {
     note_problem(node, reason);
-    node->join.refusals = loss == PEER_REJECTED ? node->join.refusals + 1 : 0;
+    node->join.refusals = peer_is_rejection(loss) ? node->join.refusals + 1 : 0;
     if (node->join.refusals >= (MUTANT(join_ends_at_one_close) ? 1 : NODE_FINAL_REFUSALS) &&
         node->join.seed_count == 1)
         sdb__node_end(node, NODE_FAILED, FAIL(SDB_DENIED, "cannot join the cluster: %s", reason));

@@ -229,7 +229,7 @@ struct leader_time {
 
 /* A report is a progress message of a leader that hears this member, or a leader's own tick. */
 struct node_health {
-    uint64_t reported_ns;
+    uint64_t reported_ns, ticked_ns;
     uint64_t committing_ns; /* when a leader was last known to have committed in its term */
     bool has_target, is_lagging;
     uint64_t target, target_ns; /* a reported commit index that is still to be applied */
@@ -447,6 +447,8 @@ void sdb__node_on_progress(struct raft_node *node, const struct node_message *me
 /* node_health.c */
 /* The leader has a quorum, hears this member, and has committed up to this index. */
 void sdb__node_health_note_report(struct raft_node *node, uint64_t commit);
+/* A follower's loop is busy, or a long message is on its way to it. */
+void sdb__node_health_note_busy(struct raft_node *node, uint64_t id);
 /* Sets status.fault. A leader may step down or begin to hand over. */
 void sdb__node_health_tick(struct raft_node *node);
 

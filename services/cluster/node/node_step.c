@@ -196,7 +196,7 @@ static void on_keepalive(struct raft_node *node, const struct peer_node *from,
     if (message->id != core.term || core.leader != (message->code ? from->id : node->status.id))
         return;
     (void)sdb_raft_step(node->raft, node_now_ms(node), &empty);
-    node->health.idle_ms = 0; /* a follower whose loop is busy will answer later */
+    sdb__node_health_note_busy(node, from->id);
 }
 
 static void dispatch(struct raft_node *node, const struct peer_node *from,

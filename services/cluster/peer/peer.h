@@ -149,10 +149,16 @@ enum peer_loss {
     PEER_REFUSED,     /* nothing listens there, or another node does: the process is gone */
     PEER_UNREACHABLE, /* no answer in time, or the node has not yet joined or opened the channel */
     PEER_REJECTED,    /* wrong secret, cluster, protocol version or certificate */
+    PEER_EXPIRED,     /* a rejection because either node's certificate has expired */
     /* An established connection has ended. Any of the last messages may have been delivered. */
     PEER_RESET, /* closed or reset by the other end, as when its process exits */
     PEER_BROKEN /* silent for `timeout_ns`, or a protocol violation, or a local failure */
 };
+
+static inline bool peer_is_rejection(enum peer_loss loss)
+{
+    return loss == PEER_REJECTED || loss == PEER_EXPIRED;
+}
 
 /* A channel has either `message` or `accepted`. The other callbacks may be NULL. */
 struct peer_channel_options {
@@ -204,6 +210,10 @@ sdb_status sdb__peer_send_parts(struct peer_transport *transport, enum peer_chan
 /* Whether a send would fail with SDB_BUSY. If so, `drained` or `lost` follows. */
 bool sdb__peer_is_full(struct peer_transport *transport, enum peer_channel channel,
                        const struct peer_node *to);
+
+/* Whether part of a message from the node at this address has arrived since that time. */
+bool sdb__peer_is_receiving(const struct peer_transport *transport, enum peer_channel channel,
+                            const struct net_address *from, uint64_t since_ns);
 
 /* Stops or restarts the calls of `message` on a channel. The senders' queues fill meanwhile. */
 void sdb__peer_pause(struct peer_transport *transport, enum peer_channel channel, bool paused);

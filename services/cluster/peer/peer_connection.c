@@ -17,6 +17,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/net/tls.h"
 #include "services/cluster/peer/peer_parts.h"
 
 enum { TICKS_PER_TIMEOUT = 4, FRAME_OVERHEAD = PEER_HEADER_SIZE + PEER_TAG_SIZE };
@@ -87,7 +88,7 @@ static void explain_stream_failure(struct peer_connection *connection, sdb_statu
     if (connection->state == PEER_ESTABLISHED)
         connection->loss = status == SDB_IO ? PEER_RESET : PEER_BROKEN;
     else if (status == SDB_PEER)
-        connection->loss = PEER_REJECTED;
+        connection->loss = sdb__tls_met_expiry(connection->stream) ? PEER_EXPIRED : PEER_REJECTED;
     else if (status == SDB_IO && sdb_errno() == ECONNREFUSED)
         connection->loss = PEER_REFUSED;
     else
@@ -132,9 +133,9 @@ static void on_closed(void *context, sdb_status status)
     describe_end(connection, message);
     memcpy(connection->reason, message, sizeof message);
     free_connection(connection);
-    transport->stats.rejections += !has_owner && loss == PEER_REJECTED;
+    transport->stats.rejections += !has_owner && peer_is_rejection(loss);
     transport->stats.connections_lost += has_owner;
-    if (loss == PEER_REJECTED || loss == PEER_BROKEN) sdb__peer_warn(transport, message);
+    if (peer_is_rejection(loss) || loss == PEER_BROKEN) sdb__peer_warn(transport, message);
     if (dialed)
         dialed(dialed_context, NULL, loss, message);
     else if (has_owner && owner->lost)
@@ -243,6 +244,8 @@ static size_t on_data(void *context, uint8_t *data, size_t size)
             step = read_frame(connection, data + used, size - used);
         used += step;
     }
+    if (transport->delivering && used < size)
+        connection->partial_ns = sdb__loop_now_ns(transport->loop);
     transport->delivering = NULL;
     return used;
 }

@@ -54,7 +54,8 @@ struct peer_connection {
     struct net_timer timer; /* the handshake's deadline, and then the keep-alive tick */
     uint64_t tick_ns;
     unsigned silent_ticks;
-    bool has_sent; /* since the last tick */
+    bool has_sent;       /* since the last tick */
+    uint64_t partial_ns; /* when input last ended within a frame */
 
     bool has_failed; /* the stream is closing, for this reason */
     enum peer_loss loss;

@@ -268,6 +268,21 @@ void sdb__peer_disconnect(struct peer_transport *transport, enum peer_channel ch
     }
 }
 
+bool sdb__peer_is_receiving(const struct peer_transport *transport, enum peer_channel channel,
+                            const struct net_address *from, uint64_t since_ns)
+{
+    const struct list_link *list = &transport->channels[channel].connections;
+
+    for (struct list_link *at = list->next; at != list; at = at->next) {
+        const struct peer_connection *connection = CONTAINER_OF(at, struct peer_connection, link);
+
+        if (connection->state == PEER_ESTABLISHED && connection->partial_ns > since_ns &&
+            address_equals(&connection->remote.sender.address, from))
+            return true;
+    }
+    return false;
+}
+
 void sdb__peer_pause(struct peer_transport *transport, enum peer_channel channel, bool paused)
 {
     struct list_link *list = &transport->channels[channel].connections;

@@ -68,6 +68,7 @@ static void describe_new_member(struct file_work *work, struct group_replica *re
     options.log = on_log;
     options.committed = NULL;
     options.synced = NULL;
+    options.problem = NULL;
     options.send = sdb__group_send;
     options.context = replica;
     work->options = options;

@@ -152,6 +152,7 @@ static void finish(struct http_reader *reader, sdb_status status)
     sdb__timer_stop(server->loop, &reader->timer);
     metric_add(&reader->service->readers, -1);
     request->revoked = NULL;
+    if (!reader->has_begun) sdb__api_mark_stale(request);
     if (reader->has_begun && status == SDB_OK && !reader->is_blocked) sdb__http_end(request->http);
     else if (reader->has_begun) sdb__http_abort(request->http);
     else if (status == SDB_OK) sdb__api_reply(request, 200, &reader->out);

@@ -93,7 +93,10 @@ def waiting_clients():
         assert next_notice(plain) == b": stale no_quorum"
         assert next_notice(named) == b"event: stale"
         assert next_notice(named) == b'data: {"reason":"no_quorum"}'
-        assert [receive(poll).status for poll in polls] == [200, 200]
+        polls += [node.send("GET", f"{path}?consistency=stale")
+                  for path in ("/v1/services/web", "/v1/events")]
+        for reply in map(receive, polls):
+            assert (reply.status, reply.headers["Sdb-Stale"]) == (200, "no_quorum"), reply
         assert cache.read() == ["message", "__redis__:invalidate", None]
         status = node.status()
         assert (status["ready"], status["reason"]) == (False, "no_quorum"), status

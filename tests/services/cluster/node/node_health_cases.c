@@ -165,6 +165,23 @@ START_TEST(a_leader_waits_for_a_voter_that_catches_up)
 }
 END_TEST
 
+/* One entry takes several request timeouts. */
+START_TEST(a_slow_link_deposes_no_leader)
+{
+    const struct net_sim_faults slow = {.min_delay_ns = 10 * NET_MS, .window = 1024};
+    struct host *leader = &hosts[0];
+    uint64_t term;
+
+    for (size_t i = 0; i < 3; i++) hosts[i].options.chunk_bytes = MIB;
+    cluster_form(3);
+    term = status_of(leader)->term;
+    sdb__netsim_set_faults(network, &slow);
+    IS(host_put(leader, 1, (size_t)200 * KIB), SDB_IN_DOUBT);
+    RUN_UNTIL(host_has(leader, 1));
+    ck_assert_uint_eq(status_of(leader)->term, term);
+}
+END_TEST
+
 START_TEST(a_failover_is_no_fault)
 {
     cluster_form(3);
@@ -187,5 +204,6 @@ void add_health_cases(TCase *cases)
     tcase_add_loop_test(cases, a_follower_that_is_cut_off_one_way_has_no_quorum, 0, 2);
     tcase_add_test(cases, a_leader_that_cannot_apply_hands_over);
     tcase_add_loop_test(cases, a_leader_waits_for_a_voter_that_catches_up, 0, 2);
+    tcase_add_test(cases, a_slow_link_deposes_no_leader);
     tcase_add_test(cases, a_failover_is_no_fault);
 }
