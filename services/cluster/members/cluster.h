@@ -79,6 +79,14 @@ struct release_probe {
     bool is_old_release;
 };
 
+/* A leader counts the checks in a row in which no follower could forward to it, or one could. */
+struct cluster_health {
+    struct net_timer timer;
+    unsigned shunned_checks, reached_checks;
+    bool is_yielding;
+    struct node_wait yield;
+};
+
 struct cluster {
     sdb_server *server;
     struct raft_node *node;
@@ -103,6 +111,7 @@ struct cluster {
     struct net_timer linger_timer;
     struct forwarder forwarder;
     struct release_probe probe;
+    struct cluster_health health;
 };
 
 /* cluster_settings.c */
@@ -164,6 +173,8 @@ void sdb__forwarder_stop(struct cluster *cluster);
 
 /* cluster_health.c */
 
+/* From now on, a leader to which no follower can forward hands over. */
+void sdb__cluster_health_start(struct cluster *cluster);
 /* node_options.problem, the check of readiness.h, and replicator.staleness. */
 unsigned sdb__cluster_problem(void *cluster);
 const char *sdb__cluster_why_unready(void *cluster);
@@ -180,6 +191,8 @@ const char *sdb__cluster_problem_message(struct cluster *cluster, const char *re
  * NULL if forwarding works, if this node leads, and if no leader is known.
  */
 const char *sdb__forwarder_problem(struct cluster *cluster);
+/* Discards the failures that stand. */
+void sdb__forward_probe_forget(struct cluster *cluster);
 /* Starts to probe the forwarder's current leader. Earlier failures stand until one passes. */
 void sdb__forward_probe_restart(struct cluster *cluster);
 void sdb__forward_probe_stop(struct cluster *cluster);

@@ -59,6 +59,12 @@ static void close_probe(struct forward_probe *probe)
     probe->stream = NULL;
 }
 
+void sdb__forward_probe_forget(struct cluster *cluster)
+{
+    cluster->forwarder.path.failures = 0;
+    *cluster->forwarder.path.problem = '\0';
+}
+
 static void pass_probe(struct cluster *cluster)
 {
     struct forward_probe *probe = &cluster->forwarder.path;
@@ -67,8 +73,7 @@ static void pass_probe(struct cluster *cluster)
     if (*probe->problem)
         SERVER_LOG(cluster->server, LEVEL_INFO, "cluster",
                    LOG_TEXT("event", "forwarding to the leader works again"));
-    probe->failures = 0;
-    *probe->problem = '\0';
+    sdb__forward_probe_forget(cluster);
     sdb__timer_start(cluster->server->loop, &probe->timer, probe_period_ms(cluster) * NET_MS);
 }
 

@@ -3,11 +3,13 @@
  * cluster_health.c: whether this member can do its job, and why not.
  *
  * The node finds the faults of replication, and the forwarder those on the way to the leader. Each
- * member tells the others the code of its problem, so that any node's status can show it.
+ * member tells the others the code of its problem, so that any node's status can show it, and a
+ * leader learns that no follower can forward to it.
  */
 #include <assert.h>
 
 #include "services/cluster/members/cluster.h"
+#include "services/core/log.h"
 #include "services/core/readiness.h"
 
 /* The numbers are part of the protocol. */
@@ -21,6 +23,8 @@ enum problem {
     PROBLEM_COUNT
 };
 static_assert((int)PROBLEM_COUNT <= (int)NODE_MAX_PROBLEM + 1, "a problem fits its message");
+
+enum { CHECKS_TO_YIELD = 3, CHECKS_TO_FORGET = 10 }; /* one is made in each election timeout */
 
 static const char *const problem_reasons[PROBLEM_COUNT] = {
     [PROBLEM_NO_QUORUM] = UNREADY_NO_QUORUM,
@@ -44,18 +48,47 @@ static bool has_stalled_leader(struct cluster *cluster, const struct node_status
     return false;
 }
 
-static enum problem find_problem(struct cluster *cluster, const char **out_message)
+/* Whether this node leads, and every other voter that it hears cannot forward to it. */
+static bool is_shunned(struct cluster *cluster)
+{
+    size_t count, voters = 0;
+    const struct node_member *members = sdb__node_members(cluster->node, &count);
+    const struct node_status *node = sdb__node_status(cluster->node);
+
+    for (size_t i = 0; node->role == NODE_LEADER && i < count; i++) {
+        const struct node_member *member = &members[i];
+
+        if (member->peer.id == node->id || !member->is_voter || !member->is_reachable) continue;
+        if (member->problem != PROBLEM_CANNOT_FORWARD &&
+            member->problem != PROBLEM_CERTIFICATE_EXPIRED)
+            return false;
+        voters++;
+    }
+    return voters > 0;
+}
+
+/* A fault of all links lets each new leader commit small entries, until a large one deposes it. */
+static enum node_fault find_fault_of_cluster(struct cluster *cluster)
 {
     const struct node_status *node = sdb__node_status(cluster->node);
-    const enum node_fault fault =
-        !node->fault && has_stalled_leader(cluster, node) ? NODE_CANNOT_COMMIT : node->fault;
 
-    if (fault) {
+    if (node->fault) return node->fault;
+    return has_stalled_leader(cluster, node) || (node->has_resigned && is_shunned(cluster))
+               ? NODE_CANNOT_COMMIT : NODE_HEALTHY;
+}
+
+static enum problem find_problem(struct cluster *cluster, const char **out_message)
+{
+    const enum node_fault fault = find_fault_of_cluster(cluster);
+    const char *cause = sdb__forwarder_problem(cluster);
+
+    /* The leader's verdict may rest on this member's report, so that report must not echo it. */
+    if (fault && (!cause || sdb__node_status(cluster->node)->fault)) {
         *out_message = sdb__node_fault_text(fault);
         return fault_problems[fault];
     }
-    *out_message = sdb__forwarder_problem(cluster);
-    if (!*out_message) return PROBLEM_NONE;
+    *out_message = cause;
+    if (!cause) return PROBLEM_NONE;
     return cluster->forwarder.path.met_expiry ? PROBLEM_CERTIFICATE_EXPIRED : PROBLEM_CANNOT_FORWARD;
 }
 
@@ -97,4 +130,44 @@ const char *sdb__cluster_staleness(void *cluster)
 
     return node->state == NODE_JOINING ? UNREADY_JOINING
                                        : problem_reasons[fault_problems[node->fault]];
+}
+
+/* ---- a leader that no follower reaches ---------------------------------------------------- */
+
+static void after_yield(void *cluster, sdb_status status)
+{
+    (void)status; /* a later check tries again */
+    ((struct cluster *)cluster)->health.is_yielding = false;
+}
+
+/*
+ * A leader that could not forward to its predecessor either stays, because then the fault is not
+ * only its own. A verdict needs several checks in a row, since followers first probe a new leader.
+ */
+static void check_reachability(void *context)
+{
+    struct cluster *cluster = context;
+    struct cluster_health *health = &cluster->health;
+    const struct forward_probe *path = &cluster->forwarder.path;
+    const bool leads = sdb__server_is_leader(cluster->server), shunned = is_shunned(cluster);
+
+    sdb__timer_start(cluster->server->loop, &health->timer, cluster->election_timeout_ms * NET_MS);
+    health->shunned_checks = leads && shunned ? health->shunned_checks + 1 : 0;
+    health->reached_checks = leads && !shunned ? health->reached_checks + 1 : 0;
+    if (health->reached_checks == CHECKS_TO_FORGET) sdb__forward_probe_forget(cluster);
+    if (health->shunned_checks < CHECKS_TO_YIELD || *path->problem || health->is_yielding ||
+        cluster->server->is_draining)
+        return;
+    SERVER_LOG(cluster->server, LEVEL_WARN, "cluster",
+               LOG_TEXT("event", "handing over the leadership: no other voter can forward to it"));
+    health->shunned_checks = 0;
+    health->is_yielding = true;
+    health->yield = (struct node_wait){.done = after_yield, .context = cluster};
+    sdb__node_transfer(cluster->node, 0, &health->yield);
+}
+
+void sdb__cluster_health_start(struct cluster *cluster)
+{
+    cluster->health.timer = (struct net_timer){.run = check_reachability, .context = cluster};
+    check_reachability(cluster);
 }

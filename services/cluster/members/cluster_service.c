@@ -129,6 +129,7 @@ static void stop(void *state)
 
     sdb__timer_stop(cluster->server->loop, &cluster->linger_timer);
     sdb__timer_stop(cluster->server->loop, &cluster->seed_timer);
+    sdb__timer_stop(cluster->server->loop, &cluster->health.timer);
     sdb__master_key_lead(&cluster->master_key, false);
     sdb__forwarder_stop(cluster);
     sdb__release_probe_stop(cluster);
@@ -281,6 +282,7 @@ static sdb_status listening(void *state)
     check_seed(cluster);
     sdb__cluster_watch_seeds(cluster);
     sdb__release_probe_start(cluster);
+    sdb__cluster_health_start(cluster);
     while (is_starting(cluster) && sdb_clock_ns() < deadline_ns)
         TRY(sdb__loop_turn(cluster->server->loop, 10 * NET_MS));
     sdb__cluster_refresh(cluster);

@@ -210,6 +210,7 @@ struct node_status {
     bool uses_pieces; /* it leads, and lets other commits pass a large one */
     uint64_t term, first_index, last_index, commit_index, applied_index, log_bytes;
     enum node_fault fault; /* as of the last heartbeat interval */
+    bool has_resigned;     /* lately, because it could not commit */
     uint64_t report_age_ms; /* of the members' progress; 0 on the leader, UINT64_MAX without any */
     /* Counters since sdb__node_open. */
     uint64_t commit_stalls; /* times that it has stepped down because it could not commit */

@@ -125,7 +125,7 @@ static bool has_stalled(const struct raft_node *node)
     const struct node_health *health = &node->health;
 
     return health->stalled_ms > commit_patience_ms(node) ||
-           (node_now_ns(node) < health->wary_until_ns && !sdb__node_is_applying_large(node) &&
+           (node->status.has_resigned && !sdb__node_is_applying_large(node) &&
             health->idle_ms > node->options.election_timeout_ms);
 }
 
@@ -230,6 +230,7 @@ void sdb__node_health_tick(struct raft_node *node)
     } else if (node->transport) {
         report_receiving(node, &core);
     }
+    node->status.has_resigned = node_now_ns(node) < node->health.wary_until_ns;
     time_applies(node, &core);
     if (core.role == SDB_RAFT_LEADER) leave_hung_disk(node, &core);
     fault = find_fault(node, &core);

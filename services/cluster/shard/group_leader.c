@@ -87,7 +87,8 @@ static void adjust_members(struct group_replica *replica, bool may_transfer)
         sdb__node_remove_member(replica->node, removed->peer.id, begin_change(replica));
     else if (may_transfer && preferred && node_of(preferred) != replica->host->id &&
              preferred->silence_ms <= (uint64_t)2 * replica->host->main->heartbeat_ms &&
-             preferred->lag <= MAX_TRANSFER_LAG)
+             preferred->lag <= MAX_TRANSFER_LAG &&
+             !sdb__shard_lacks_link(replica->host, node_of(preferred)))
         sdb__node_transfer(replica->node, preferred->peer.id, begin_change(replica));
 }
 
@@ -179,11 +180,24 @@ static void start_group_survey(struct group_replica *replica)
     sdb__node_worker_submit(&replica->host->read_worker, &survey->job);
 }
 
+/* Heartbeats may pass where calls do not. If all nodes are cut off, this must not go on and on. */
+static void yield_if_cut_off(struct group_replica *replica)
+{
+    const struct shard_host *host = replica->host;
+
+    if (!sdb__shard_host_is_cut_off(host) || replica->is_changing ||
+        host_now_ns(host) < replica->yield_ns)
+        return;
+    replica->yield_ns = host_now_ns(host) + NET_MS * 2 * host->main->request_timeout_ms;
+    sdb__node_transfer(replica->node, 0, begin_change(replica));
+}
+
 void sdb__group_leader_tick(struct group_replica *replica)
 {
     if (!sdb__node_status(replica->node)->is_writable) {
         replica->sweep_ns = 0;
     } else if (!replica->host->is_draining) {
+        yield_if_cut_off(replica);
         start_group_survey(replica);
     } else if (!replica->is_changing && !replica->has_handed_over) {
         replica->has_handed_over = true;

@@ -58,6 +58,7 @@ struct group_replica {
     struct node_wait change_wait; /* a removal or a transfer */
     bool is_changing, has_handed_over;
     uint64_t sweep_ns, swept_sequence, collected_epoch;
+    uint64_t yield_ns; /* the earliest time at which it hands over again because it is cut off */
 };
 
 /* What a host knows of a group, with or without a replica. */
@@ -100,7 +101,9 @@ struct link_report {
 struct shard_links {
     struct link_report reports[NODE_MAX_MEMBERS];
     uint64_t suitable_ns; /* when no other node was last better placed to lead the main group */
-    bool is_handing_over;
+    uint64_t majority_ns; /* when it last had links to a majority of the voters */
+    uint64_t padded_ns;
+    bool sends_reports, is_handing_over;
     struct node_wait handover;
 };
 
@@ -224,6 +227,8 @@ void sdb__shard_refuse(struct shard_host *host, const struct peer_node *to,
 /* shard_relay.c */
 void sdb__shard_relay_open(struct shard_host *host);
 void sdb__shard_relay_tick(struct shard_host *host);
+/* Whether the direct link to this node is known not to work, or not for large packets. */
+bool sdb__shard_lacks_link(struct shard_host *host, uint64_t node);
 /* These return the node through which to reach `node`, or 0 to send directly. */
 uint64_t sdb__shard_find_relay(struct shard_host *host, uint64_t node);
 uint64_t sdb__shard_find_reply_relay(struct shard_host *host, uint64_t node);

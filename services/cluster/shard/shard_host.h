@@ -51,6 +51,8 @@ void sdb__shard_host_reload(void *host);
 struct shard_stats sdb__shard_host_stats(const struct shard_host *host);
 /* Whether this node is taking over the groups of a backup or of a lost cluster. */
 bool sdb__shard_host_is_adopting(const struct shard_host *host);
+/* Whether the links that carry its calls have reached no majority for longer than a call waits. */
+bool sdb__shard_host_is_cut_off(const struct shard_host *host);
 
 /* ---- Calls to the leader of one group ---- */
 

@@ -6,16 +6,17 @@
  * groups, and so does its recovery. Without a relay, one broken link would leave keys locked until
  * it healed. On each tick, a node tells all others whom it has heard from. A message takes at most
  * one relay, and only if that node has heard from the destination since the direct link fell
- * silent.
+ * silent. Some reports follow padding, so that a link which drops large packets is silent too.
  *
  * The main leader also hands over to a node that reaches everyone, so that all get the catalog.
  */
 #include "engine/base/mutant.h"
+#include "index/kv/core/format_level.h"
 #include "services/cluster/shard/host_state.h"
 
 /* The first byte of a message. An id follows: of the destination, or of the origin. */
-enum relay_type { RELAY_REPORT, RELAY_FORWARD, RELAY_DELIVER };
-enum { RELAY_HEAD = 9, HANDOVER_ELECTIONS = 2, MIN_RELAY_NODES = 3 };
+enum relay_type { RELAY_REPORT, RELAY_FORWARD, RELAY_DELIVER, RELAY_PADDING };
+enum { RELAY_HEAD = 9, HANDOVER_ELECTIONS = 2, MIN_RELAY_NODES = 3, PADDING_BYTES = 2048 };
 
 static uint64_t link_window_ns(const struct shard_host *host)
 {
@@ -56,6 +57,24 @@ static bool report_lists(const struct link_report *report, uint64_t node)
 static bool is_linked(const struct shard_host *host, const struct link_report *report)
 {
     return report && is_recent(host, report->received_ns) && report_lists(report, host->id);
+}
+
+/* Small clusters send no reports, and neither does release 0.2.0. */
+bool sdb__shard_lacks_link(struct shard_host *host, uint64_t node)
+{
+    const struct node_member *member = sdb__node_member(host->options.main_node, node);
+
+    return host->links.sends_reports && node != host->id && member &&
+           member->format_level > FORMAT_LEVEL_0_2 && !is_linked(host, find_report(host, node)) &&
+           !MUTANT(shard_ignores_lost_links);
+}
+
+bool sdb__shard_host_is_cut_off(const struct shard_host *host)
+{
+    const uint64_t limit_ns =
+        host->main->request_timeout_ms * NET_MS + HANDOVER_ELECTIONS * host_election_ns(host);
+
+    return host->links.sends_reports && host_now_ns(host) - host->links.majority_ns > limit_ns;
 }
 
 uint64_t sdb__shard_find_relay(struct shard_host *host, uint64_t node)
@@ -203,6 +222,34 @@ static void consider_handover(struct shard_host *host, const struct node_set *no
     sdb__node_transfer(host->options.main_node, better, &links->handover);
 }
 
+static void note_majority(struct shard_host *host, const struct node_member *members, size_t count)
+{
+    size_t voters = 0, linked = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        voters += members[i].is_voter;
+        linked += members[i].is_voter && !sdb__shard_lacks_link(host, members[i].peer.id);
+    }
+    if (!voters || linked > voters / 2) host->links.majority_ns = host_now_ns(host);
+}
+
+/* A link that is in doubt gets padding each time, or a new connection would seem to work. */
+static void send_reports(struct shard_host *host, const struct node_set *nodes, sdb_slice heard)
+{
+    static const uint8_t padding[PADDING_BYTES];
+    const bool is_due = host_now_ns(host) - host->links.padded_ns >= host_election_ns(host);
+
+    if (is_due) host->links.padded_ns = host_now_ns(host);
+    for (size_t i = 0; i < nodes->count; i++) {
+        const uint64_t id = nodes->ids[i];
+
+        if (id == host->id) continue;
+        if (is_due || sdb__shard_lacks_link(host, id))
+            ASIDE(send_relayed(host, id, RELAY_PADDING, 0, (sdb_slice){padding, sizeof padding}));
+        ASIDE(send_relayed(host, id, RELAY_REPORT, 0, heard));
+    }
+}
+
 void sdb__shard_relay_tick(struct shard_host *host)
 {
     uint8_t heard[NODE_MAX_MEMBERS * sizeof(uint64_t)];
@@ -210,10 +257,13 @@ void sdb__shard_relay_tick(struct shard_host *host)
     size_t size = 0;
     const struct node_member *members = sdb__node_members(host->options.main_node, &nodes.count);
 
-    if (!host->catalog->group_count || nodes.count < MIN_RELAY_NODES) {
+    if (!host->links.sends_reports) host->links.majority_ns = host_now_ns(host);
+    host->links.sends_reports = host->catalog->group_count && nodes.count >= MIN_RELAY_NODES;
+    if (!host->links.sends_reports) {
         host->links.suitable_ns = host_now_ns(host);
         return;
     }
+    note_majority(host, members, nodes.count);
     for (size_t i = 0; i < nodes.count; i++) {
         const struct link_report *report = find_report(host, members[i].peer.id);
 
@@ -222,8 +272,6 @@ void sdb__shard_relay_tick(struct shard_host *host)
         put_u64(heard + size, report->node);
         size += sizeof report->node;
     }
-    for (size_t i = 0; i < nodes.count; i++)
-        if (nodes.ids[i] != host->id)
-            ASIDE(send_relayed(host, nodes.ids[i], RELAY_REPORT, 0, (sdb_slice){heard, size}));
+    send_reports(host, &nodes, (sdb_slice){heard, size});
     consider_handover(host, &nodes);
 }

@@ -92,7 +92,8 @@ static void on_failed(void *context, sdb_status status, const char *message)
 
 static const char *why_shards_are_unready(void *host)
 {
-    return sdb__shard_host_is_adopting(host) ? UNREADY_JOINING : NULL;
+    if (sdb__shard_host_is_adopting(host)) return UNREADY_JOINING;
+    return sdb__shard_host_is_cut_off(host) ? UNREADY_CANNOT_FORWARD : NULL;
 }
 
 static bool is_enabled(const sdb_server *server)

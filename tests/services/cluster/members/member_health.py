@@ -193,6 +193,10 @@ def expired_certificate():
         wait_for(lambda: readiness(node) == "ready", "the renewal")
         cluster.wait_until_healthy()
         node.call("PUT", "/v1/kv/config/mode", b"renewed")
+        if os.environ.get("SDB_TEST_FULL"):
+            wait_for(lambda: renew(leader, 2), "the same for the leader")
+            wait_for(lambda: [readiness(each) for each in (leader, node, other)] ==
+                     ["certificate_expired", "ready", "ready"], "the leader to hand over")
 
 
 globals()[sys.argv[2]]()
