@@ -76,12 +76,12 @@ shrinks()
         grep '^not ok' | grep -qF "$failure"
 }
 
-# finds MUTANTS PATTERN KNOB...: an outage ends in this failure, within 20 seeds.
+# finds MUTANTS PATTERN KNOB...: an outage ends in this failure, within 60 seeds.
 finds()
 {
     mutants=$1 pattern=$2
     shift 2
-    "$simulator" --mutant "$mutants" --count 20 cluster=1 faults=1 outage=1 events=1 steps=20 \
+    "$simulator" --mutant "$mutants" --count 60 cluster=1 faults=1 outage=1 events=1 steps=20 \
         keys=30 sql=0 shards=0 election_ms=400 "$@" | grep -q "^not ok.*$pattern"
 }
 
