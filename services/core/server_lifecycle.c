@@ -311,7 +311,8 @@ sdb_status sdb_server_run(sdb_server *server)
 
 void sdb_server_stop(sdb_server *server)
 {
-    if (server) sdb__loop_stop(server->loop);
+    /* The log's callback may call this while sdb_server_close frees the loop. */
+    if (server && !server->parts->has_stopped) sdb__loop_stop(server->loop);
 }
 
 void sdb_server_close(sdb_server *server)
@@ -321,6 +322,7 @@ void sdb_server_close(sdb_server *server)
     if (!server) return;
     parts = server->parts;
     stop(server);
+    sdb__logger_drain(server); /* a callback may have begun before the stop, and use the loop */
     sdb__loop_free(server->loop);
     server->loop = NULL;
     sdb__router_done(server);

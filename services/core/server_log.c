@@ -144,6 +144,11 @@ void sdb__logger_flush(sdb_server *server)
     if (queue && sdb__thread_may_wait()) sdb__log_queue_flush(queue, sdb_clock_ns() + NET_SECOND);
 }
 
+void sdb__logger_drain(sdb_server *server)
+{
+    if (server->parts->logger.queue) sdb__log_queue_drain(server->parts->logger.queue);
+}
+
 void sdb_server_log_error(sdb_server *server, const char *message, const char *error)
 {
     if (!server || !message) return;

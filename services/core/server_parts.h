@@ -197,7 +197,7 @@ struct server_parts {
     } listeners[MAX_LISTENERS];
     char *token_file; /* if a first token was written */
     size_t holds;
-    bool has_stopped;
+    atomic_bool has_stopped;
     uint64_t start_ns;
     sdb_status failure; /* of sdb__server_fail */
     char failure_message[512];
@@ -230,6 +230,8 @@ sdb_status sdb__logger_init(sdb_server *server);
  * public function that logs, because the program may exit next. On the loop it does not wait.
  */
 void sdb__logger_flush(sdb_server *server);
+/* Waits until the callback has returned for each line so far. */
+void sdb__logger_drain(sdb_server *server);
 /* Waits until the callback has received every queued line. */
 void sdb__logger_done(sdb_server *server);
 

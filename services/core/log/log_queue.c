@@ -113,6 +113,17 @@ void sdb__log_queue_flush(struct log_queue *queue, uint64_t deadline_ns)
     (void)pthread_mutex_unlock(&queue->lock);
 }
 
+void sdb__log_queue_drain(struct log_queue *queue)
+{
+    (void)pthread_mutex_lock(&queue->lock);
+    const uint64_t pushed_lines = queue->pushed_lines;
+
+    if (queue->waiting.size) hurry_log_thread(queue);
+    while (queue->delivered_lines < pushed_lines)
+        (void)pthread_cond_wait(&queue->batch_done, &queue->lock);
+    (void)pthread_mutex_unlock(&queue->lock);
+}
+
 static void destroy_log_queue(struct log_queue *queue)
 {
     (void)pthread_cond_destroy(&queue->wake);

@@ -37,5 +37,7 @@ bool sdb__log_queue_push(struct log_queue *queue, const char *line, size_t limit
  * timeout, later calls do not wait until the callback has finished its batch.
  */
 void sdb__log_queue_flush(struct log_queue *queue, uint64_t deadline_ns);
+/* The same without a deadline, also after a timeout. */
+void sdb__log_queue_drain(struct log_queue *queue);
 
 #endif

@@ -105,6 +105,45 @@ START_TEST(public_calls_return_after_their_lines)
 }
 END_TEST
 
+static struct {
+    sdb_server *_Atomic server;
+    atomic_bool is_closing;
+    int stops;
+} late;
+
+static void stop_from_log(void *context, const char *line)
+{
+    (void)context;
+    if (!strstr(line, "message=late")) return;
+    WAIT_UNTIL(late.is_closing);
+    (void)poll(NULL, 0, 1);
+    sdb_server_stop(late.server);
+    late.stops += sdb_server_address(late.server, "http") != NULL;
+}
+
+START_TEST(callback_may_stop_the_server_during_its_close)
+{
+    enum { BACKLOG = 100 };
+    sdb_server_config *config;
+    sdb_server *server;
+    sdb_db *db;
+
+    OK(sdb_open(":memory:", NULL, &db));
+    OK(sdb_server_config_new(&config));
+    OK(sdb_server_config_set(config, "listen", "127.0.0.1:0"));
+    OK(sdb_server_config_set(config, "auth", "off"));
+    OK(sdb_server_open(db, &(sdb_server_options){sizeof(sdb_server_options), config,
+                                                 .log = stop_from_log}, &server));
+    late.server = server;
+    for (int i = 0; i < BACKLOG; i++) sdb__log(server, LEVEL_INFO, "late", NULL);
+    late.is_closing = true;
+    sdb_server_close(server);
+    ck_assert_int_eq(late.stops, BACKLOG);
+    sdb_server_config_free(config);
+    OK(sdb_close(db));
+}
+END_TEST
+
 void add_logging_tests(Suite *suite)
 {
     TCase *tests = tcase_create("logging");
@@ -113,5 +152,6 @@ void add_logging_tests(Suite *suite)
     tcase_add_test(tests, stalled_log_drops_and_counts_lines);
     tcase_add_test(tests, burst_within_the_buffer_is_kept_in_order);
     tcase_add_test(tests, public_calls_return_after_their_lines);
+    tcase_add_test(tests, callback_may_stop_the_server_during_its_close);
     suite_add_tcase(suite, tests);
 }
