@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/dml/matview_index.h"
+#include "sql-lite-frontend/dml/matview_origin.h"
 #include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/plan/plan_from.h"
@@ -39,8 +40,8 @@ sdb_status sdb__matview_open_host(const struct run *run, const struct schema *sc
     return SDB_OK;
 }
 
-static sdb_status encode_input(sdb_stmt *host, const struct matview_query *query,
-                               struct matview_encoder encoder)
+sdb_status sdb__matview_encode_input(sdb_stmt *host, const struct matview_query *query,
+                                     struct matview_encoder encoder)
 {
     const struct source result = {.number = query->store, .columns = query->input->columns,
                                   .column_count = query->input->column_count};
@@ -176,7 +177,10 @@ static sdb_status fill_view(sdb_stmt *stmt, sdb_stmt *host, const struct table *
         TRY(find_end_position(&host->run, view, &encoder.position));
         store->writes_bases = true;
     }
-    TRY(encode_input(host, &query, encoder));
+    if (given || *query.layout.shape != MATVIEW_SNAPSHOT)
+        TRY(sdb__matview_encode_input(host, &query, encoder));
+    else
+        TRY(sdb__matview_fill_recorded(host, &query, store));
     sdb__uncommitted_add(host->sql, view, store->growth);
     return run_indexer(host, view, &query, NULL, encoder.position);
 }
@@ -210,7 +214,7 @@ static sdb_status compute_as_new(sdb_stmt *host, const struct table *view)
                            &query));
     if (query.advice) return FAIL(SDB_INVALID, "%s", query.advice);
     host->run.adds_view_rows = true;
-    return encode_input(host, &query, (struct matview_encoder){
+    return sdb__matview_encode_input(host, &query, (struct matview_encoder){
                             .take = sdb__matview_add_to_checksum, .context = &checksum});
 }
 
@@ -352,7 +356,7 @@ static sdb_status check_entries(sdb_stmt *host, const struct table *view, bool c
         return SDB_OK;
     }
     TRY(status);
-    if (compares) TRY(encode_input(host, &query, encoder));
+    if (compares) TRY(sdb__matview_encode_input(host, &query, encoder));
     if (compares && stored != computed)
         return FAIL(SDB_CORRUPT, "its rows differ from its query; run REFRESH MATERIALIZED VIEW");
     return checks_indexes ? run_indexer(host, view, &query, NULL, CHECK_ONLY) : SDB_OK;

@@ -4,6 +4,7 @@
 
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/dml/matview.h"
+#include "sql-lite-frontend/dml/matview_origin.h"
 #include "sql-lite-frontend/dml/method_write.h"
 #include "sql-lite-frontend/plan/plan_method.h"
 #include "sql-lite-frontend/resolve/source_calls.h"
@@ -48,6 +49,6 @@ const struct table_method sdb__engine_tables = {
 };
 
 const struct stored_views sdb__stored_views = {
-    .resolve = sdb__matview_resolve,
+    .resolve = sdb__matview_resolve_guarded,
     .reads_stale_table = sdb__matview_reads_stale_table,
 };

@@ -32,6 +32,11 @@ void sdb__use_guard_install(sdb_sql *sql, struct use_guard *guard)
     sdb_sql_on_access(sql, authorize_for_use_guard, guard);
 }
 
+void sdb__use_guard_set(sdb_sql *sql, struct use_guard *guard)
+{
+    sql->guard = (struct guard){authorize_for_use_guard, guard, sql->guard.is_sqlite};
+}
+
 bool sdb__use_guard_caches_plans(const sdb_sql *sql)
 {
     return sql->guard.fn == authorize_for_use_guard &&

@@ -17,22 +17,15 @@
 #include <sdb/function.h>
 #include <stdbool.h>
 
-struct method_spec;
-
+/* Materialized views store these numbers. */
 enum sql_use_kind {
     SQL_USES_TABLE,    /* or a view */
     SQL_USES_FUNCTION, /* unless it is built in and depends only on its arguments */
     SQL_USES_SOURCE,   /* any other name in FROM, such as a table function or sqlite_schema */
     SQL_USES_KEYS,     /* at run time, of the keyspace `name` */
     SQL_USES_ARGUMENTS, /* at run time, of a function of builtin.h */
-    /*
-     * A function or module, which was allowed as one of the first three kinds, has computed the
-     * stored rows of a materialized view. It does not run, so it reports nothing at run time.
-     */
-    SQL_USES_RESULTS
+    SQL_USES_UNKNOWN    /* any data: the stored rows of the view `name` have no known origin */
 };
-
-enum { SQL_USE_LITERALS = 2 };
 
 struct sql_use {
     enum sql_use_kind kind;
@@ -42,9 +35,7 @@ struct sql_use {
     const char *module; /* of a virtual table, or NULL */
     sdb_slice prefix;   /* that all the keys have */
     sdb_call *call;     /* that has the arguments */
-    /* For SQL_USES_RESULTS: a virtual table's definition, or a call's first arguments. */
-    const struct method_spec *spec;
-    sdb_slice literals[SQL_USE_LITERALS]; /* `data` is NULL unless the argument is literal text */
+    sdb_slice object;   /* if `call` is NULL: its first argument, with the second in `prefix` */
 };
 
 struct use_guard {
@@ -70,6 +61,8 @@ struct table;
 
 /* NULL: the connection has no guard with a `check`. */
 const struct use_guard *sdb__use_guard_active(const sdb_sql *sql);
+/* As sdb__use_guard_install, but prepared statements stay valid. */
+void sdb__use_guard_set(sdb_sql *sql, struct use_guard *guard);
 struct sql_use sdb__use_of_table(const struct table *table, bool writes);
 bool sdb__use_guard_caches_plans(const sdb_sql *sql);
 sdb_status sdb__use_check(const sdb_sql *sql, const struct sql_use *use);

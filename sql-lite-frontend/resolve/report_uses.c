@@ -27,32 +27,12 @@ static void report_use(const struct resolver *r, struct sql_use use, uint32_t at
     if (status != SDB_OK) sdb__parse_fail(r->p, status, at, "%s", sdb_errmsg());
 }
 
-/* `spec` is that of a virtual table, or NULL. */
-static void report_results(const struct resolver *r, const char *name,
-                           const struct method_spec *spec, const struct items *args, uint32_t at)
-{
-    struct sql_use use = {SQL_USES_RESULTS, name, .spec = spec};
-    const struct item *arg = args->first;
-
-    if (!r->is_materialized || r->p->status != SDB_OK) return;
-    for (unsigned i = 0; arg && i < SQL_USE_LITERALS; i++, arg = arg->next) {
-        const struct value value =
-            sdb__expr_is_literal(arg->expr) ? sdb__expr_literal(arg->expr) : value_null();
-
-        if (value.type == VALUE_TEXT && !arg->name)
-            use.literals[i] = (sdb_slice){value.size ? (const void *)value.data : "", value.size};
-    }
-    report_use(r, use, at);
-}
-
 static void report_source(const struct resolver *r, const struct source *source,
                           const struct table *table, bool writes)
 {
     const struct sql_use other = {SQL_USES_SOURCE, source->name, .writes = writes};
 
     report_use(r, table ? sdb__use_of_table(table, writes) : other, source->at);
-    if (!table || table_is_virtual(table))
-        report_results(r, source->name, table ? table->spec : NULL, &source->args, source->at);
 }
 
 void sdb__use_check_source(const struct resolver *r, const struct source *source)
@@ -89,5 +69,4 @@ void sdb__use_check_call(const struct resolver *r, const struct expr *call)
     /* A write cannot avoid its table's definition, so there only a way to other data counts. */
     if (r->is_aside && (is_own || function->needs == NEEDS_NOTHING)) return;
     report_use(r, (struct sql_use){SQL_USES_FUNCTION, .name = call->name}, call->at);
-    report_results(r, call->name, NULL, &call->list, call->at);
 }

@@ -70,6 +70,8 @@ struct matview_store_table {
     struct matview_key *keys; /* its own is the first */
     const char *indexed_by;   /* these two are as in the FROM that names the view */
     bool not_indexed;
+    /* Reports the origin of the stored rows to the use guard. NULL for a maintained view. */
+    sdb_status (*check_origin)(const struct run *run, const struct table *store);
 };
 
 struct matview_key *sdb__matview_own_key(struct parse *p, const struct matview_layout *layout);

@@ -24,6 +24,7 @@ enum {
 };
 
 struct view_path {
+    const struct matview_store_table *store;
     const struct matview_key *key;
     unsigned fixed; /* parts */
     bool has_lower, has_upper;
@@ -36,6 +37,7 @@ struct view_cursor {
     const struct instance *instance;
     struct matview_rows rows;
     int64_t copies; /* of the current row that are still to be returned */
+    uint64_t checked_run; /* 1 + the run that has checked the origin of the rows */
 };
 
 static struct matview_layout layout_of_instance(const struct instance *instance)
@@ -305,6 +307,7 @@ static sdb_status plan_view_scan(struct instance *instance, struct method_path *
     for (unsigned i = 0; i < v->fixed; i++) find_equality(path, &v->key->parts[i])->used = true;
     for (struct method_term *t = path->terms; t < path->terms + path->term_count; t++)
         t->used |= is_bound(t, v);
+    v->store = store_of(path->source);
     path->data = v;
     path->sorted = v->sorted;
     path->rows = v->rows;
@@ -330,6 +333,10 @@ static sdb_status start_view_scan(struct instance *instance, const struct method
         TRY(sdb__matview_rows_init(&c->rows, instance->allocator, &layout, instance->keyspaces[0]));
     }
     c->copies = 0;
+    if (v->store->check_origin && c->checked_run != scan->run->runs + 1) {
+        TRY(v->store->check_origin(scan->run, &v->store->table));
+        c->checked_run = scan->run->runs + 1;
+    }
     TRY(set_range(scan->path, v, &c->rows.walk.range));
     return sdb__matview_rows_start(&c->rows, scan->run, scan->txn, v->key->index, &v->order);
 }

@@ -18,7 +18,8 @@ enum {
     MATVIEW_FAILED = 'F', /* in an index: the row's indexed values cannot be computed */
     MATVIEW_GROUP = 'G',
     MATVIEW_LOCK = 'L',   /* in an index: never stored */
-    MATVIEW_PENDING = 'P'
+    MATVIEW_PENDING = 'P',
+    MATVIEW_USES = 'U'    /* the whole key: what the last refresh on demand has read */
 };
 /* The longest key. Its mark as pending has a tag and an id too. */
 enum { MATVIEW_KEY_MAX = SDB_KEY_MAX - 1 - sizeof(uint64_t) };

@@ -145,7 +145,6 @@ def maintenance(admin):
     user = admin.scoped(f"{scope} read:table:net read:table:customer")
     assert "private" in failure(user, "INSERT INTO orders VALUES (2, 1)")
     assert "SEARCH" in str(user.sql("EXPLAIN QUERY PLAN INSERT INTO orders VALUES (1, 1)"))
-    wait_for(lambda: re.search("withheld.*private", Path("server.log").read_text()), "the log")
 
 
 def definitions(admin):
@@ -166,29 +165,72 @@ def definitions(admin):
     assert user.sql("FROM a") == [[1, "given"]]
 
 
+def withheld_log():
+    for level in ("info", "debug"):
+        os.mkdir(level)
+        os.chdir(level)
+        with serve(SDB, *OPTIONS, f"--set=log.level={level}") as server:
+            maintenance(populate(connect(server)))
+        log = Path("server.log").read_text()
+        assert bool(re.search("withheld.*private", log)) == (level == "debug"), log
+        assert level == "debug" or not re.search("private|dropped_lines", log), log
+        os.chdir("..")
+
+
 def stored_rows(admin):
     for name in ("mine", "theirs"):
-        admin.sql(f"CREATE VIRTUAL TABLE {name}_keys USING keyspace('{name}')")
-    admin.sql("""
-        CREATE VIRTUAL TABLE words USING fts5(v);
-        CREATE VIRTUAL TABLE outside USING fts5(v, content = theirs, content_rowid = id);
-        CREATE VIEW inner_view AS FROM keyspace('theirs')""")
-    by_name = ("FROM keyspace('{}')", "FROM {}_keys", "SELECT object_get('{}', 'a/1')",
-               "FROM object_list('{}')", "FROM queue_messages('{}')", "FROM topic_read('{}')",
-               "FROM doc_find('{}_docs', '{{}}')", "FROM doc_aggregate('{}_docs', '[]')")
-    allowed = [query.format("mine") for query in by_name] + [
-        "FROM words", "SELECT random() FROM range(3), json_each('[1]')"]
-    denied = [query.format("theirs") for query in by_name] + [
-        "FROM inner_view", "FROM outside", "FROM keyspace WHERE keyspace = 'theirs'",
-        "SELECT object_get('the' || 'irs', 'a/1')",
-        """FROM doc_aggregate('mine_docs', '[{"$unionWith": "theirs_docs"}]')"""]
-    user = admin.scoped(grants("read", "mine") + " read:collection:mine_docs " + " ".join(
-        f"read:table:{name}" for name in ("stored", "words", "outside", "inner_view")))
-    for query in allowed + denied:
-        admin.sql(f"CREATE MATERIALIZED VIEW stored REFRESH ON DEMAND AS {query}")
+        admin.sql(f"""
+            CREATE VIRTUAL TABLE {name}_keys USING keyspace('{name}');
+            CREATE VIRTUAL TABLE {name}_text USING fts5(v, content = {name}, content_rowid = id);
+            INSERT INTO {name}(id, v) VALUES (77, 'ok');
+            INSERT INTO {name}_text({name}_text) VALUES ('rebuild');
+            SELECT v FROM {name}_text('ok');
+            CREATE VIRTUAL TABLE {name}_words USING fts5(v);
+            CREATE VIRTUAL TABLE {name}_terms USING fts5vocab({name}_words, row);
+            CREATE VIEW {name}_view AS FROM keyspace('{name}');
+            CREATE MATERIALIZED VIEW {name}_copy REFRESH ON DEMAND AS FROM keyspace('{name}')""")
+    admin.sql("SELECT bucket_create('pre');"
+              "CREATE VIRTUAL TABLE pre_keys USING keyspace(pre); CREATE TABLE paths(path);"
+              "INSERT INTO pre_keys(key, value) VALUES ('mine/1', 1), ('theirs/1', 2)")
+    queries = (
+        "FROM keyspace('@')", "FROM @_keys", "SELECT object_get('@', 'a/1')",
+        "FROM object_list('@')", "FROM queue_messages('@')", "FROM topic_read('@')",
+        "FROM doc_find('@_docs', '{}')", "FROM doc_aggregate('@_docs', '[]')",
+        "FROM @_view", "FROM @_copy", "SELECT v FROM @_text('ok')", "FROM @_terms",
+        "FROM keyspace WHERE keyspace = '@'", "SELECT object_get('' || '@', 'a/1')",
+        "FROM keyspace('pre') WHERE key GLOB '@/*'",
+        "SELECT object_get('pre', '@/' || id) FROM mine",
+        "SELECT object_get('pre', iif(value < 900, 'also/', '@/') || value)"
+        "  FROM generate_series(1, 1000)",
+        """FROM doc_aggregate('mine_docs', '[{"$\\u0075nionWith": "@_docs"}]')""",
+        """FROM doc_aggregate('mine_docs', '[{"$lookup": {"from": "@_docs", "as": "x",
+            "localField": "_id", "foreignField": "_id"}}]')""")
+    tables = ("stored paths mine_words mine_text theirs_text mine_terms theirs_terms mine_view "
+              "theirs_view mine_copy theirs_copy")
+    user = admin.scoped(
+        grants("read", "mine") + " read:collection:mine_docs read:keyspace:pre:mine/ "
+        "read:bucket:pre:mine/ read:bucket:pre:also/ " +
+        " ".join(f"read:table:{name}" for name in tables.split()))
+
+    def expect(status, query):
         reply = user.request("POST", "/v1/sql", {"sql": "FROM stored"})
-        assert reply.status == (200 if query in allowed else 403), (query, reply)
-        admin.sql("DROP VIEW stored")
+        assert reply.status == status, (query, reply)
+
+    for name, status in (("mine", 200), ("theirs", 403)):
+        for query in (each.replace("@", name) for each in queries):
+            for kind in ("", "DEFERRED"):  # the rows of a dump have no record of their origin
+                admin.sql(f"CREATE {kind} MATERIALIZED VIEW stored REFRESH ON DEMAND AS {query}")
+                expect(status, (kind, query))
+                admin.sql("DROP VIEW stored")
+
+    admin.sql("CREATE MATERIALIZED VIEW stored REFRESH ON DEMAND AS"
+              "  SELECT object_get('pre', path) FROM paths; INSERT INTO paths VALUES ('theirs/1')")
+    expect(200, "the refresh read nothing")
+    admin.sql("REFRESH MATERIALIZED VIEW stored; UPDATE paths SET path = 'mine/1'")
+    expect(403, "the query is now within the scope, but the rows are not")
+    admin.sql("REFRESH MATERIALIZED VIEW stored")
+    expect(200, "refreshed")
+    assert admin.sql("PRAGMA integrity_check") == [["ok"]]
 
 
 def keys(admin):
@@ -412,6 +454,8 @@ def mixed_cluster():
 if sys.argv[2] == "earlier":
     earlier()
     mixed_cluster()
+elif sys.argv[2] == "withheld_log":
+    withheld_log()
 else:
     with serve(SDB, *OPTIONS) as running:
         globals()[sys.argv[2]](populate(connect(running)))

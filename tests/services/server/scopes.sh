@@ -9,7 +9,7 @@ python_check "the same through a follower" $script follower
 script=tests/services/server/scopes.py
 python_check "creating, listing and revoking" $script lifecycle
 python_check "views, triggers, foreign keys and virtual tables" $script sql
-python_check "the maintenance of a view quotes nothing outside the scope" $script maintenance
+python_check "the maintenance of a view quotes nothing outside the scope" $script withheld_log
 python_check "a definition of a table reads nothing outside the scope" $script definitions
 python_check "the stored rows of a view need the grants of their origin" $script stored_rows
 python_check "key prefixes over HTTP, SQL, Redis and the change feed" $script keys

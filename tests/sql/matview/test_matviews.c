@@ -7,7 +7,6 @@
 
 #include "engine/base/status.h"
 #include "index/model/model.h"
-#include "sql-lite-frontend/exec/use_guard.h"
 #include "tests/sql/sql_memory.h"
 
 #define VIEW "CREATE MATERIALIZED VIEW "
@@ -618,59 +617,6 @@ START_TEST(a_snapshot_searches_what_was_dropped_after_it)
 }
 END_TEST
 
-static char shown_warning[256], withheld_text[256];
-
-static sdb_verdict allow_access(void *context, const sdb_access *access)
-{
-    (void)context;
-    (void)access;
-    return SDB_ALLOW;
-}
-
-static sdb_status hide_view(void *context, const struct sql_use *use)
-{
-    (void)context;
-    return strcmp(use->name, "v") == 0 ? FAIL(SDB_DENIED, "v is hidden") : SDB_OK;
-}
-
-static const char *keep_withheld(void *context, const char *text)
-{
-    (void)context;
-    (void)snprintf(withheld_text, sizeof withheld_text, "%s", text);
-    return "withheld";
-}
-
-static void keep_warning(void *context, const char *message)
-{
-    (void)context;
-    (void)snprintf(shown_warning, sizeof shown_warning, "%s", message);
-}
-
-/* The progress callback is a way to warn while a view's plan runs. */
-static int warn_of_value(void *connection)
-{
-    if (!*withheld_text) sdb_sql_warn(connection, "private");
-    return 0;
-}
-
-START_TEST(a_warning_of_a_hidden_view_is_withheld)
-{
-    struct use_guard guard = {allow_access, hide_view, .withhold = keep_withheld};
-
-    DO("CREATE TABLE u(k); INSERT INTO u SELECT value FROM generate_series(1, 20000);"
-       VIEW "v AS SELECT count(*) FROM t JOIN u ON u.k > t.k");
-    sdb__use_guard_install(other, &guard);
-    sdb_sql_on_warning(other, keep_warning, NULL);
-    sdb_sql_on_progress(other, warn_of_value, other);
-    OTHER("INSERT INTO t(k) VALUES (0)", "");
-    ck_assert_str_eq(withheld_text, "private");
-    ck_assert_str_eq(shown_warning, "materialized view \"v\" has a warning; withheld");
-    sdb_sql_warn(other, "own");
-    ck_assert_str_eq(shown_warning, "own");
-    sdb_sql_on_access(other, NULL, NULL);
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("materialized views");
@@ -709,7 +655,6 @@ int main(void)
     tcase_add_test(cases, a_failing_index_key_is_reported_to_readers);
     tcase_add_test(cases, indexes_are_defined_listed_repaired_and_dropped);
     tcase_add_loop_test(cases, a_snapshot_searches_what_was_dropped_after_it, 0, 3);
-    tcase_add_test(cases, a_warning_of_a_hidden_view_is_withheld);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
