@@ -35,8 +35,9 @@ bool sdb__thread_gives_way(void);
 void sdb__thread_introduce(const char *name, bool gives_way);
 
 /*
- * Marks the calling thread as an event loop, or ends that, and returns the previous state. It only
- * feeds assertions: each storage call that can wait asserts sdb__thread_may_wait.
+ * Marks the calling thread as an event loop, or ends that, and returns the previous state. Each
+ * storage call that can wait asserts sdb__thread_may_wait. Such a thread also skips optional waits:
+ * for a port that is in use, for the reader of the log, and for a writer with priority.
  */
 bool sdb__thread_forbid_waits(bool is_forbidden);
 bool sdb__thread_may_wait(void);
