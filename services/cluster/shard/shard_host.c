@@ -156,6 +156,7 @@ struct shard_stats sdb__shard_host_stats(const struct shard_host *host)
         stats.replicas += host->slots[group].replica ||
                           (work->job.is_active && work->must_delete && work->files.group == group);
         stats.leaders += replica && sdb__node_status(replica->node)->is_writable;
+        stats.stalled_replicas += replica && sdb__node_status(replica->node)->fault;
     }
     return stats;
 }

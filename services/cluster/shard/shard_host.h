@@ -25,9 +25,9 @@ struct shard_host_options {
     void *context;
 };
 
-/* Counters since the start, except for the first two. */
+/* Counters since the start, except for the first three. */
 struct shard_stats {
-    uint64_t replicas, leaders;
+    uint64_t replicas, leaders, stalled_replicas;
     uint64_t single_commits, cross_commits, retries, recoveries, moves, moved_rows, moved_bytes;
 };
 

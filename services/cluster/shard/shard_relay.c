@@ -80,16 +80,18 @@ bool sdb__shard_host_is_cut_off(const struct shard_host *host)
 uint64_t sdb__shard_find_relay(struct shard_host *host, uint64_t node)
 {
     const struct link_report *direct = find_report(host, node);
+    const bool is_heard = direct && is_recent(host, direct->received_ns); /* it names its relays */
     uint64_t proof_ns = 0; /* a report from before this may only repeat what this node has heard */
 
     if (node == host->id || is_linked(host, direct) || MUTANT(shard_never_relays)) return 0;
-    if (direct && !is_recent(host, direct->received_ns))
+    if (direct && !is_heard)
         proof_ns =
             direct->received_ns + link_window_ns(host) + 2 * NET_MS * host->main->heartbeat_ms;
     for (size_t i = 0; i < NODE_MAX_MEMBERS; i++) {
         const struct link_report *report = &host->links.reports[i];
 
-        if (is_linked(host, report) && report->received_ns > proof_ns && report_lists(report, node))
+        if (is_linked(host, report) && report->received_ns > proof_ns &&
+            report_lists(report, node) && (!is_heard || report_lists(direct, report->node)))
             return report->node;
     }
     return 0;

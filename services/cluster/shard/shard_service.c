@@ -131,6 +131,9 @@ static void write_metrics(void *state, struct text_writer *out)
                       "Shard groups with a replica on this node.", stats.replicas);
     sdb__metric_write(out, METRIC_GAUGE, "sdb_shard_leaders", "Shard groups that this node leads.",
                       stats.leaders);
+    sdb__metric_write(out, METRIC_GAUGE, "sdb_shard_stalled_replicas",
+                      "Replicas here that lag, or whose group cannot commit.",
+                      stats.stalled_replicas);
     sdb__metric_write(out, METRIC_GAUGE, "sdb_shard_pending_changes",
                       "Shards that are moving, and groups that are not ready.",
                       sdb__shard_catalog_pending(sdb__shard_host_catalog(host)));

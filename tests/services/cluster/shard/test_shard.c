@@ -59,6 +59,56 @@ START_TEST(transactions_go_on_while_a_link_is_cut)
 }
 END_TEST
 
+static sdb_status add_three_groups(struct shard_sim *sim, struct shard_catalog *catalog,
+                                   const struct node_set *nodes)
+{
+    (void)sim;
+    return sdb__shard_add_groups(catalog, nodes, 3);
+}
+
+static size_t count_led_groups(const struct shard_host *host)
+{
+    size_t count = 0;
+
+    for (uint32_t group = 1; group <= host->catalog->group_count; group++)
+        count += sdb__node_status(host_replica(host, group)->node)->role == NODE_LEADER;
+    return count;
+}
+
+static void run_elections(uint64_t count)
+{
+    for (uint64_t ms = 0; ms < count * HOST_ELECTION_MS; ms++)
+        ck_assert_msg(shard_sim_step(&simulation, UINT64_MAX, ""), "%s", simulation.run.failure);
+}
+
+/* Heartbeats still pass, and nothing is written that could stall a commit. */
+START_TEST(a_node_that_gets_no_large_packets_gives_up_its_groups)
+{
+    const struct machine *machines = simulation.machines;
+
+    shard_sim_begin(&simulation, 1);
+    shard_sim_grow(&simulation, 3);
+    shard_sim_settle(&simulation, add_three_groups);
+    run_elections(10);
+    ck_assert_uint_eq(count_led_groups(machines[2].shards), 1);
+    for (size_t i = 0; i < 2; i++)
+        ck_assert_int_eq(sdb__netsim_hold_large(simulation.base.network, &machines[i].host.address,
+                                                &machines[2].host.address, 1400), SDB_OK);
+    const uint64_t term = sdb__node_status(machines[0].host.node)->term;
+
+    run_elections(30);
+    ck_assert_uint_le(sdb__node_status(machines[0].host.node)->term, term + 1);
+    for (size_t i = 0; i < 3; i++)
+        ck_assert(sdb__shard_host_is_cut_off(machines[i].shards) == (i == 2));
+    ck_assert_uint_eq(count_led_groups(machines[2].shards), 0);
+    sdb__netsim_heal(simulation.base.network);
+    run_elections(10);
+    ck_assert(!sdb__shard_host_is_cut_off(machines[2].shards));
+    ck_assert_uint_eq(count_led_groups(machines[2].shards), 1);
+    shard_sim_end(&simulation);
+}
+END_TEST
+
 /* ---- Many groups ---- */
 
 /* The test has 10 groups for each node, and then adds a node with 10 more. */
@@ -267,10 +317,12 @@ END_TEST
 
 int main(void)
 {
-    static const char *const names[] = {"bank", "repeat", "link", "scale", "expiry", "clock"};
+    static const char *const names[] = {"bank",  "repeat", "link", "packets",
+                                        "scale", "expiry", "clock"};
     const TTest *const tests[] = {bank_keeps_its_total_under_faults_and_moves,
                                   equal_seeds_give_equal_event_hashes,
                                   transactions_go_on_while_a_link_is_cut,
+                                  a_node_that_gets_no_large_packets_gives_up_its_groups,
                                   a_hundred_groups_are_balanced_and_grow_with_few_moves,
                                   a_queued_renewal_holds_the_groups_clock_and_gets_a_full_lease,
                                   a_commit_is_not_earlier_than_one_that_its_sender_knows};
