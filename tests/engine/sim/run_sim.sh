@@ -81,8 +81,9 @@ finds()
 {
     mutants=$1 pattern=$2
     shift 2
+    case $* in *shards=*) ;; *) set -- shards=0 "$@" ;; esac
     "$simulator" --mutant "$mutants" --count 60 cluster=1 faults=1 outage=1 events=1 steps=20 \
-        keys=30 sql=0 shards=0 election_ms=400 "$@" | grep -q "^not ok.*$pattern"
+        keys=30 sql=0 election_ms=400 "$@" | grep -q "^not ok.*$pattern"
 }
 
 find_outage_mutants()
@@ -96,6 +97,8 @@ find_outage_mutants()
     check 'a ready member that cannot commit is found' \
         finds leader_ignores_stalled_commits,ready_ignores_stalled_commits 'has been ready' \
         size_loss_everywhere=1
+    check 'a shard that a healthy majority cannot use is found' finds shard_ignores_lost_links \
+        'no sharded write' size_loss=1 shards=1
     check 'a log that blocks the server is found' finds log_blocks_caller \
         'not answered /health' stalled_logs=1 request_log=1
 }

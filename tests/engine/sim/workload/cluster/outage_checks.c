@@ -5,9 +5,9 @@
  * The outage begins when all members work. In each window of it:
  *
  * - each member answers /health,
- * - each member gets a small and a large write through, unless its /ready fails at least once,
- * - the members that the failure spares get them through, whatever /ready says, and also a large
- *   write to a shard.
+ * - each member gets a small write, a large one and a large one to a shard through, unless its
+ *   /ready has failed for half of the time since the last such write, less 10 s for noticing,
+ * - the members that the failure spares get them through, whatever /ready says.
  *
  * The activities are idle meanwhile, or their steps would make tens of seconds too costly. The
  * requests that they have begun go on.
@@ -50,13 +50,17 @@ struct probe {
     enum probe_kind kind;
     unsigned machine;
     uint64_t end_ns;
-    uint64_t success_ns, failure_ns; /* the latest of each */
+    uint64_t success_ns;       /* the latest */
+    uint64_t failing_ns;       /* in all, counting the pause before each failure */
+    const struct probe *ready; /* of the same member */
+    uint64_t unready_ns;       /* its failing_ns at `success_ns` */
 };
 
 struct outage {
     struct nemesis *nemesis;
     const struct sim_process *processes[MEMBERS_MAX];
     uint64_t start_ns;
+    unsigned machine; /* at which the failure is */
     enum survivors survivors;
     struct probe probes[MEMBERS_MAX][PROBE_KINDS];
 };
@@ -96,10 +100,14 @@ static void *run_probe(void *context)
 {
     struct probe *probe = context;
 
-    while (sim_now_ns() < probe->end_ns) {
-        const bool is_through = probe_once(probe->machine, probe->kind);
-
-        *(is_through ? &probe->success_ns : &probe->failure_ns) = sim_now_ns();
+    for (uint64_t last_ns = sim_now_ns(); sim_now_ns() < probe->end_ns;) {
+        if (probe_once(probe->machine, probe->kind)) {
+            probe->success_ns = sim_now_ns();
+            probe->unready_ns = probe->ready->failing_ns;
+        } else {
+            probe->failing_ns += sim_now_ns() - last_ns;
+        }
+        last_ns = sim_now_ns();
         (void)sim_await(probe, sim_below(2 * window_ns() / PROBES_PER_WINDOW));
     }
     return NULL;
@@ -107,12 +115,27 @@ static void *run_probe(void *context)
 
 /* ---- before the failure ---- */
 
+/* A group that is still replacing a lost replica cannot stand another failure. */
+static bool has_settled_shards(unsigned machine)
+{
+    struct http_session session;
+    struct json reply;
+
+    if (!world->has_sharded_probe) return true;
+    if (!http_open(&session, NULL, machine)) return false;
+    const bool is_settled =
+        http_get_json(&session, "/v1/shards", &reply) == SDB_OK && !reply_number(reply, "pending");
+
+    http_close(&session);
+    return is_settled;
+}
+
 /* The read shows that the member has caught up. */
 static bool member_works(unsigned machine)
 {
     return probe_once(machine, PROBE_READY) && probe_once(machine, PROBE_SMALL_WRITE) &&
            gets_through(machine, "GET", requests[PROBE_SMALL_WRITE].target, 0) &&
-           probe_once(machine, PROBE_SHARDED_WRITE);
+           probe_once(machine, PROBE_SHARDED_WRITE) && has_settled_shards(machine);
 }
 
 /* Returns false if that takes too long, as it may when a member needs a snapshot. */
@@ -148,37 +171,32 @@ static bool has_same_members(const struct outage *outage)
     return true;
 }
 
-static bool is_recent(const struct outage *outage, uint64_t time_ns)
+static void check_probe(const struct outage *outage, const struct probe *probe, const char *name)
 {
-    return sim_now_ns() < (time_ns > outage->start_ns ? time_ns : outage->start_ns) + window_ns();
+    static const char *const writes[PROBE_KINDS] = {
+        [PROBE_SMALL_WRITE] = "small", [PROBE_LARGE_WRITE] = "large",
+        [PROBE_SHARDED_WRITE] = "sharded"};
+    const uint64_t stuck_ns = sim_now_ns() - probe->success_ns, seconds = stuck_ns / SIM_SECOND;
+    const uint64_t unready_ns = probe->ready->failing_ns - probe->unready_ns;
+    const char *write = writes[probe->kind];
+
+    if (stuck_ns < window_ns() || probe->kind == PROBE_READY) return;
+    if (!write) sim_fail("%s has not answered /health for %" PRIu64 " s", name, seconds);
+    if (outage->survivors == SURVIVORS_ALL ||
+        (outage->survivors == SURVIVORS_OTHERS && probe->machine != outage->machine))
+        sim_fail("%s has got no %s write through for %" PRIu64 " s, although %s", name, write,
+                 seconds, outage->survivors == SURVIVORS_ALL ? "new connections work"
+                                                             : "a majority is healthy");
+    if (unready_ns < (stuck_ns - WINDOW_BASE_NS) / 2)
+        sim_fail("%s has been ready for %" PRIu64 " of %" PRIu64 " s, in which no %s write got "
+                 "through", name, (stuck_ns - unready_ns) / SIM_SECOND, seconds, write);
 }
 
 static void check_window(const struct outage *outage)
 {
-    const uint64_t seconds = window_ns() / SIM_SECOND;
-    unsigned writers = 0;
-
-    for (unsigned i = 0; i < MEMBERS_MAX; i++) {
-        const struct probe *probes = outage->probes[i];
-        const char *name = outage->nemesis->participants[i].name;
-        const char *stuck = !is_recent(outage, probes[PROBE_SMALL_WRITE].success_ns)   ? "small"
-                            : !is_recent(outage, probes[PROBE_LARGE_WRITE].success_ns) ? "large"
-                                                                                       : NULL;
-
-        if (!is_recent(outage, probes[PROBE_HEALTH].success_ns))
-            sim_fail("%s has not answered /health for %" PRIu64 " s", name, seconds);
-        if (stuck && !is_recent(outage, probes[PROBE_READY].failure_ns))
-            sim_fail("%s has been ready for %" PRIu64 " s, in which no %s write got through", name,
-                     seconds, stuck);
-        if (!stuck && !is_recent(outage, probes[PROBE_SHARDED_WRITE].success_ns)) stuck = "sharded";
-        if (stuck && outage->survivors == SURVIVORS_ALL)
-            sim_fail("%s has got no %s write through for %" PRIu64
-                     " s, although new connections work", name, stuck, seconds);
-        writers += !stuck;
-    }
-    if (!writers && outage->survivors == SURVIVORS_SOME)
-        sim_fail("no member has got its writes through for %" PRIu64
-                 " s, although a majority is healthy", seconds);
+    for (unsigned i = 0; i < MEMBERS_MAX * PROBE_KINDS; i++)
+        check_probe(outage, &outage->probes[i / PROBE_KINDS][i % PROBE_KINDS],
+                    outage->nemesis->participants[i / PROBE_KINDS].name);
 }
 
 /* ---- the outage ---- */
@@ -198,7 +216,9 @@ static void start_probes(struct outage *outage, uint64_t end_ns)
         struct probe *probe = &outage->probes[i / PROBE_KINDS][i % PROBE_KINDS];
 
         *probe = (struct probe){.kind = (enum probe_kind)(i % PROBE_KINDS),
-                                .machine = DATABASE_MACHINE + i / PROBE_KINDS, .end_ns = end_ns};
+                                .machine = DATABASE_MACHINE + i / PROBE_KINDS, .end_ns = end_ns,
+                                .success_ns = outage->start_ns,
+                                .ready = &outage->probes[i / PROBE_KINDS][PROBE_READY]};
         probe->thread = sim_thread_start("probe", run_probe, probe);
     }
 }
@@ -224,7 +244,8 @@ void run_outage(struct nemesis *nemesis)
     const uint64_t end_ns = sim_now_ns() + ns;
 
     world->idle_until_ns = end_ns;
-    outage.survivors = inject_partial_failure(choose_machine(), ns);
+    outage.machine = choose_machine();
+    outage.survivors = inject_partial_failure(outage.machine, ns);
     outage.start_ns = sim_now_ns();
     start_probes(&outage, end_ns);
     for (; sim_now_ns() < end_ns; sim_sleep(POLL_NS)) {

@@ -119,11 +119,11 @@ static void close_readers(uint64_t time_ns)
 /* ---- the choice ---- */
 
 static const struct partial_failure failures[] = {
-    {"size_loss", SURVIVORS_SOME, lose_by_size},
+    {"size_loss", SURVIVORS_OTHERS, lose_by_size},
     {"size_loss_everywhere", SURVIVORS_NONE, lose_by_size_everywhere},
     {"dead_connections", SURVIVORS_ALL, kill_connections},
     {"one_way_stalls", SURVIVORS_ALL, stall_one_way},
-    {"cut_off_members", SURVIVORS_SOME, cut_member_off},
+    {"cut_off_members", SURVIVORS_OTHERS, cut_member_off},
     {"half_open_connections", SURVIVORS_ALL, leave_half_open},
     {"stalled_logs", SURVIVORS_ALL, stall_log},
     {"stalled_readers", SURVIVORS_ALL, stall_readers},

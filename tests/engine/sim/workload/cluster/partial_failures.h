@@ -9,7 +9,7 @@
 enum { SMALL_SEGMENT_BYTES = 1400 };
 
 /* The members of a cluster that can still get writes through, if there is no other fault. */
-enum survivors { SURVIVORS_NONE, SURVIVORS_SOME, SURVIVORS_ALL };
+enum survivors { SURVIVORS_NONE, SURVIVORS_OTHERS, SURVIVORS_ALL };
 
 /* Begins a failure of a random kind at a member. It spares the supervisor's new connections. */
 enum survivors inject_partial_failure(unsigned machine, uint64_t ns);
