@@ -83,6 +83,7 @@ struct release_probe {
 struct cluster_health {
     struct net_timer timer;
     unsigned shunned_checks, reached_checks;
+    bool was_fault_shared; /* when this node last followed, no follower could forward */
     bool is_yielding;
     struct node_wait yield;
 };

@@ -48,23 +48,38 @@ static bool has_stalled_leader(struct cluster *cluster, const struct node_status
     return false;
 }
 
-/* Whether this node leads, and every other voter that it hears cannot forward to it. */
-static bool is_shunned(struct cluster *cluster)
+/* The reports of the reachable voters, other than this node and the leader. */
+struct complaints {
+    size_t voters; /* all of the cluster */
+    size_t heard, unable; /* the second: those that cannot forward */
+};
+
+static struct complaints count_complaints(struct cluster *cluster)
 {
-    size_t count, voters = 0;
+    size_t count;
     const struct node_member *members = sdb__node_members(cluster->node, &count);
     const struct node_status *node = sdb__node_status(cluster->node);
+    struct complaints found = {0};
 
-    for (size_t i = 0; node->role == NODE_LEADER && i < count; i++) {
-        const struct node_member *member = &members[i];
-
-        if (member->peer.id == node->id || !member->is_voter || !member->is_reachable) continue;
-        if (member->problem != PROBLEM_CANNOT_FORWARD &&
-            member->problem != PROBLEM_CERTIFICATE_EXPIRED)
-            return false;
-        voters++;
+    for (const struct node_member *member = members; member < members + count; member++) {
+        found.voters += member->is_voter;
+        if (member->peer.id == node->id || member->peer.id == node->leader || !member->is_voter ||
+            !member->is_reachable)
+            continue;
+        found.heard++;
+        found.unable += member->problem == PROBLEM_CANNOT_FORWARD ||
+                        member->problem == PROBLEM_CERTIFICATE_EXPIRED;
     }
-    return voters > 0;
+    return found;
+}
+
+/* Whether this node leads, a majority cannot forward to it, and no voter that it hears can. */
+static bool is_shunned(struct cluster *cluster)
+{
+    const struct complaints found = count_complaints(cluster);
+
+    return sdb__node_status(cluster->node)->role == NODE_LEADER && found.unable == found.heard &&
+           found.unable > found.voters / 2;
 }
 
 /* A fault of all links lets each new leader commit small entries, until a large one deposes it. */
@@ -141,22 +156,29 @@ static void after_yield(void *cluster, sdb_status status)
 }
 
 /*
- * A leader that could not forward to its predecessor either stays, because then the fault is not
- * only its own. A verdict needs several checks in a row, since followers first probe a new leader.
+ * If nobody could forward to its predecessor either, a leader stays, because the fault is not its
+ * own. A verdict needs several checks in a row, since followers first probe a new leader.
  */
 static void check_reachability(void *context)
 {
     struct cluster *cluster = context;
     struct cluster_health *health = &cluster->health;
-    const struct forward_probe *path = &cluster->forwarder.path;
+    const struct node_status *node = sdb__node_status(cluster->node);
+    const struct complaints others = count_complaints(cluster);
     const bool leads = sdb__server_is_leader(cluster->server), shunned = is_shunned(cluster);
 
     sdb__timer_start(cluster->server->loop, &health->timer, cluster->election_timeout_ms * NET_MS);
     health->shunned_checks = leads && shunned ? health->shunned_checks + 1 : 0;
     health->reached_checks = leads && !shunned ? health->reached_checks + 1 : 0;
-    if (health->reached_checks == CHECKS_TO_FORGET) sdb__forward_probe_forget(cluster);
-    if (health->shunned_checks < CHECKS_TO_YIELD || *path->problem || health->is_yielding ||
-        cluster->server->is_draining)
+    if (node->leader && node->leader != node->id)
+        health->was_fault_shared =
+            sdb__forwarder_problem(cluster) && others.heard && others.unable == others.heard;
+    if (health->reached_checks == CHECKS_TO_FORGET) {
+        sdb__forward_probe_forget(cluster);
+        health->was_fault_shared = false;
+    }
+    if (health->shunned_checks < CHECKS_TO_YIELD || health->was_fault_shared ||
+        health->is_yielding || cluster->server->is_draining)
         return;
     SERVER_LOG(cluster->server, LEVEL_WARN, "cluster",
                LOG_TEXT("event", "handing over the leadership: no other voter can forward to it"));

@@ -224,6 +224,7 @@ static void consider_handover(struct shard_host *host, const struct node_set *no
     sdb__node_transfer(host->options.main_node, better, &links->handover);
 }
 
+/* Without a main leader, the other nodes may simply be down. */
 static void note_majority(struct shard_host *host, const struct node_member *members, size_t count)
 {
     size_t voters = 0, linked = 0;
@@ -232,7 +233,8 @@ static void note_majority(struct shard_host *host, const struct node_member *mem
         voters += members[i].is_voter;
         linked += members[i].is_voter && !sdb__shard_lacks_link(host, members[i].peer.id);
     }
-    if (!voters || linked > voters / 2) host->links.majority_ns = host_now_ns(host);
+    if (!voters || linked > voters / 2 || !sdb__node_status(host->options.main_node)->leader)
+        host->links.majority_ns = host_now_ns(host);
 }
 
 /* A link that is in doubt gets padding each time, or a new connection would seem to work. */

@@ -189,6 +189,12 @@ def expired_certificate():
         for each in (leader, other):
             wait_for(lambda: "certificate_expired" in print_status(cluster, each).stdout,
                      "the other members to know")
+        if os.environ.get("SDB_TEST_FULL"):  # one complaint must not move the leadership
+            other.stop()
+            time.sleep(3)
+            assert other.start()
+            wait_for(lambda: readiness(other) == "ready", "the restarted node")
+            assert cluster.leader([leader, other]) is leader
         assert renew(node, 3600)
         wait_for(lambda: readiness(node) == "ready", "the renewal")
         cluster.wait_until_healthy()
