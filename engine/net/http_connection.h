@@ -48,16 +48,20 @@ struct http_connection {
     bool is_nested;       /* it is one request of an HTTP/2 connection */
     struct http2_session *http2; /* set if it is such a connection */
     uint64_t client_id;
-    /* The time of the last confirmation, or of the reply that the current request follows. */
-    uint64_t proven_ns;
+    uint64_t replied_ns; /* when its last reply ended; or 0 */
+    /* When a large reply or a padded ping was sent that has reached the client; or 0. */
+    uint64_t full_packet_ns;
 };
 
 /* What is known of the client of one exchange. */
 struct http_presence {
     uint64_t received_ns; /* when the request was complete */
+    uint64_t proven_ns;   /* the client has promised to wait at this time or later; or 0 */
+    uint64_t asked_ns;    /* when the last confirmation was sent */
     uint64_t pings, answers, confirming_ping;
     unsigned ticks_since_ping, silent_ticks;
     bool has_pings, is_wait, is_confirming, has_left;
+    bool is_padded; /* the last confirmation */
 };
 
 struct http_exchange {
@@ -92,11 +96,13 @@ static inline bool http_exchange_reads_body(const struct http_exchange *exchange
     return exchange->on_body_done && !exchange->is_body_paused;
 }
 
-/* http_presence.c. Both may call the handler. */
+/* http_presence.c. The first two may call the handler. */
 
 /* Consumes the answers to pings that follow a complete request. */
 size_t sdb__http_read_answers(struct http_connection *connection, const uint8_t *data, size_t size);
 void sdb__http_note_hangup(struct http_exchange *exchange);
+/* For a finished exchange that still has its connection. */
+void sdb__http_note_reply(const struct http_exchange *exchange);
 
 /* http_server.c */
 

@@ -2,21 +2,30 @@
 /*
  * http_presence.c: pings and their answers, and the judgement that a client has left.
  *
- * One timer visits all connections, so a request that ends within a tick costs nothing. A busy
- * connection needs no confirmation either: a request proves that the previous reply has arrived.
+ * One timer visits all connections, so a request that ends within a tick costs nothing.
+ *
+ * A proof is a time at or after which the client has promised to wait. It holds for one tick, a
+ * fraction of that promise. Input can be delayed, so the time of its arrival proves nothing. An
+ * answer dates from its ping, and a request from the previous reply plus the idle time it states.
  */
 #include <assert.h>
+#include <stdlib.h>
 
 #include "engine/net/http_connection.h"
 
-/* How long a proof of the client's presence makes another one unnecessary. */
-#define PROOF_NS (20 * NET_MS)
-
-enum { FULL_PACKET_BYTES = 2048 };
+enum {
+    SMALL_BODY_BYTES = 900, /* with all headers, it fits IPv6's minimum MTU of 1,280 bytes */
+    FULL_PACKET_BYTES = 1500
+};
 
 static bool is_checked(const struct http_exchange *exchange)
 {
     return exchange->server->presence.tick_ns != 0;
+}
+
+static bool is_recent(const struct http_server *server, uint64_t proof_ns)
+{
+    return proof_ns && server->loop->now_ns - proof_ns < server->presence.tick_ns;
 }
 
 static bool is_known_alive(const struct http_connection *connection)
@@ -63,7 +72,8 @@ size_t sdb__http_read_answers(struct http_connection *connection, const uint8_t 
 
     presence->answers += used / (sizeof HTTP_PING_ANSWER - 1);
     if (presence->is_confirming && presence->answers >= presence->confirming_ping) {
-        connection->proven_ns = connection->server->loop->now_ns;
+        presence->proven_ns = presence->asked_ns;
+        if (presence->is_padded) connection->full_packet_ns = presence->asked_ns;
         notify_handler(exchange, HTTP_CONFIRMED);
     }
     return used;
@@ -76,6 +86,15 @@ void sdb__http_note_hangup(struct http_exchange *exchange)
     if (exchange->connection->body.state == BODY_DONE && age_ns > HTTP_HALF_CLOSE_NS)
         exchange->presence.has_left = true;
     notify_handler(exchange, HTTP_HANGUP);
+}
+
+/* Only the next request reads these times, and it proves that this reply has arrived. */
+void sdb__http_note_reply(const struct http_exchange *exchange)
+{
+    struct http_connection *connection = exchange->connection;
+
+    connection->replied_ns = exchange->server->loop->now_ns;
+    if (exchange->written >= FULL_PACKET_BYTES) connection->full_packet_ns = connection->replied_ns;
 }
 
 /* ---- ticks -------------------------------------------------------------------------------- */
@@ -147,7 +166,16 @@ void sdb__http_server_adopt_client(struct http_server *server, struct net_stream
 
 void sdb__http_enable_pings(struct http_request *request)
 {
-    exchange_of(request)->presence.has_pings = is_checked(exchange_of(request));
+    struct http_exchange *exchange = exchange_of(request);
+    const uint64_t replied_ns = exchange->connection->replied_ns;
+    const uint64_t max_idle_ms = (exchange->server->loop->now_ns - replied_ns) / NET_MS;
+    const char *idle = http_request_header(request, HTTP_IDLE_HEADER);
+    const uint64_t idle_ms = idle ? strtoull(idle, NULL, 10) : 0;
+
+    exchange->presence.has_pings = is_checked(exchange);
+    if (replied_ns)
+        exchange->presence.proven_ns =
+            replied_ns + (idle_ms < max_idle_ms ? idle_ms : max_idle_ms) * NET_MS;
 }
 
 void sdb__http_mark_wait(struct http_request *request)
@@ -165,6 +193,24 @@ bool sdb__http_client_has_left(const struct http_request *request)
            (presence->is_wait || (presence->has_pings && !presence->answers));
 }
 
+void sdb__http_forget_confirmation(struct http_request *request)
+{
+    exchange_of(request)->presence.proven_ns = 0;
+}
+
+size_t sdb__http_max_safe_reply(const struct http_request *request)
+{
+    const struct http_exchange *exchange = exchange_of(request);
+    const struct http_presence *presence = &exchange->presence;
+
+    /* A request's own confirmation counts however slow it was, so that the request can proceed. */
+    if (!presence->has_pings || sdb__http_has_hung_up(request) ||
+        (presence->is_padded && !presence->is_confirming))
+        return SIZE_MAX;
+    return is_recent(exchange->server, exchange->connection->full_packet_ns) ? SIZE_MAX
+                                                                             : SMALL_BODY_BYTES;
+}
+
 bool sdb__http_confirm_client(struct http_request *request, enum http_reply_size size)
 {
     struct http_exchange *exchange = exchange_of(request);
@@ -174,10 +220,16 @@ bool sdb__http_confirm_client(struct http_request *request, enum http_reply_size
     if (!is_checked(exchange) || sdb__http_has_hung_up(request)) return true;
     assert(!exchange->status && connection->body.state == BODY_DONE);
     if (presence->is_confirming) return false;
-    if (presence->has_pings ? exchange->server->loop->now_ns - connection->proven_ns < PROOF_NS
-                            : is_known_alive(connection))
+    if (!presence->has_pings) {
+        if (is_known_alive(connection)) return true;
+    } else if (is_recent(exchange->server, presence->proven_ns) &&
+               (size != HTTP_LARGE_REPLY || sdb__http_max_safe_reply(request) == SIZE_MAX)) {
         return true;
-    if (presence->has_pings) send_ping(exchange, size == HTTP_ANY_REPLY ? FULL_PACKET_BYTES : 1);
+    } else {
+        presence->is_padded = size != HTTP_SMALL_REPLY;
+        presence->asked_ns = exchange->server->loop->now_ns;
+        send_ping(exchange, presence->is_padded ? FULL_PACKET_BYTES : 1);
+    }
     presence->is_confirming = true;
     presence->confirming_ping = presence->pings;
     return false;

@@ -15,6 +15,8 @@
 #include "engine/net/http.h"
 
 #define HTTP_PING_ANSWER "\r\n"
+/* The milliseconds between the end of the previous reply and the sending of this request. */
+#define HTTP_IDLE_HEADER "sdb-idle"
 /* A client that half-closes this soon after its request may just have nothing more to send. */
 #define HTTP_HALF_CLOSE_NS (250 * NET_MS)
 
@@ -38,7 +40,10 @@ void sdb__http_server_check_presence(struct http_server *server,
 /* sdb__http_server_adopt, with the id for `is_alive`. */
 void sdb__http_server_adopt_client(struct http_server *server, struct net_stream *stream,
                                    uint64_t client_id);
-/* For `on_request`: this client answers pings. */
+/*
+ * For `on_request`: this client answers pings. After a request or a confirmation, it awaits the
+ * reply for at least HTTP_TICKS_PER_PING.
+ */
 void sdb__http_enable_pings(struct http_request *request);
 
 /*
@@ -50,7 +55,17 @@ void sdb__http_mark_wait(struct http_request *request);
 /* True if the client must not be given anything, because it is unlikely to get the reply. */
 bool sdb__http_client_has_left(const struct http_request *request);
 
-enum http_reply_size { HTTP_SMALL_REPLY, HTTP_ANY_REPLY /* it may need packets of full size */ };
+/* For a wait that has found nothing: its client may be cut off before something arrives. */
+void sdb__http_forget_confirmation(struct http_request *request);
+
+enum http_reply_size {
+    HTTP_SMALL_REPLY,
+    HTTP_UNKNOWN_REPLY, /* the caller then compares it with sdb__http_max_safe_reply */
+    HTTP_LARGE_REPLY    /* it needs packets of full size */
+};
+
+/* The largest body that is known to reach a confirmed client, or SIZE_MAX. */
+size_t sdb__http_max_safe_reply(const struct http_request *request);
 
 /*
  * Returns true if sdb__http_client_has_left is up to date. Otherwise it asks the client, and that

@@ -496,7 +496,7 @@ void sdb__http_finish(struct http_exchange *exchange)
 
     if (connection) {
         connection->exchange = NULL;
-        connection->proven_ns = server->loop->now_ns;
+        sdb__http_note_reply(exchange);
         if (exchange->wants_close || server->is_draining || sdb__http_body_blocks_reuse(exchange))
             sdb__stream_close(connection->stream);
         else if (connection->body.state == BODY_DONE)

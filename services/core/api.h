@@ -55,8 +55,10 @@ enum {
     ROUTE_SHARDED = 1 << 12,
     /* The token may be the password of Basic authentication, or the query parameter "p". */
     ROUTE_PASSWORD = 1 << 16,
-    ROUTE_SNAPPY = 1 << 17,    /* the handler decodes Content-Encoding: snappy */
-    ROUTE_UNRECORDED = 1 << 18 /* its requests are neither logged nor counted */
+    ROUTE_SNAPPY = 1 << 17,     /* the handler decodes Content-Encoding: snappy */
+    ROUTE_UNRECORDED = 1 << 18, /* its requests are neither logged nor counted */
+    /* It takes or awaits messages or a lock, so it is not forwarded after its client has left. */
+    ROUTE_TAKES = 1 << 19
 };
 
 struct api_request;

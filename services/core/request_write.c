@@ -8,6 +8,8 @@
  */
 #include "services/core/request_write.h"
 
+#include <assert.h>
+
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
@@ -264,6 +266,10 @@ struct take_request {
     struct batched_request batched; /* first, so that reply_after_batch frees all */
     const struct api_take_type *type;
     struct buffer taken;
+    size_t max_reply;
+    bool is_too_large;          /* its last run was undone for that */
+    struct list_link link;      /* in router.takes, in the order of their commits */
+    struct take_request *older; /* it gives back after this one has ended */
     void (*next_step)(struct take_request *take); /* after the pending confirmation */
 };
 
@@ -279,6 +285,7 @@ static void prepare_take(void *context)
 
     take->batched.request->must_take_nothing = has_client_left(take);
     take->taken.size = 0;
+    take->is_too_large = false;
 }
 
 static sdb_status run_take(void *context)
@@ -287,7 +294,9 @@ static sdb_status run_take(void *context)
     struct batched_request *batched = &take->batched;
 
     take->taken.size = 0;
-    return take->type->take(batched->request, batched->txn, &batched->out, &take->taken);
+    TRY(take->type->take(batched->request, batched->txn, &batched->out, &take->taken));
+    take->is_too_large = take->taken.size && batched->out.buffer.size > take->max_reply;
+    return take->is_too_large ? SDB_END : SDB_OK;
 }
 
 static sdb_status run_give_back(void *context, sdb_txn *txn)
@@ -298,8 +307,16 @@ static sdb_status run_give_back(void *context, sdb_txn *txn)
                                  (sdb_slice){take->taken.data, take->taken.size});
 }
 
+static void submit_take(struct take_request *take)
+{
+    take->max_reply = sdb__http_max_safe_reply(take->batched.request->http);
+    sdb__write_submit(take->batched.request->server, &take->batched.write);
+}
+
 static void finish_take(struct take_request *take, sdb_status status)
 {
+    link_remove(&take->link);
+    if (take->older) submit_take(take->older);
     sdb__buffer_done(take->batched.request->server->db->allocator, &take->taken);
     reply_after_batch(&take->batched, status);
 }
@@ -321,20 +338,35 @@ static void after_give_back(void *context, sdb_status status)
     finish_take(take, sdb__outcome_is_unknown(status) ? status : SDB_OK);
 }
 
-static void submit_take(struct take_request *take)
+/* The next unanswered take from the same queue or group, or NULL. */
+static struct take_request *find_newer_take(const struct take_request *take)
 {
-    sdb__write_submit(take->batched.request->server, &take->batched.write);
+    const struct api_request *request = take->batched.request;
+    const struct list_link *list = &request->server->parts->router.takes;
+
+    for (struct list_link *at = take->link.next; at != list; at = at->next) {
+        struct take_request *newer = CONTAINER_OF(at, struct take_request, link);
+
+        if (strcmp(newer->batched.request->http->path, request->http->path) == 0) return newer;
+    }
+    return NULL;
 }
 
+/* Takes are undone newest first, because a group's offset can only step back over its last one. */
 static void deliver_or_give_back(struct take_request *take)
 {
+    struct take_request *newer;
+
     if (!has_client_left(take)) {
         finish_take(take, SDB_OK);
         return;
     }
     take->batched.write =
         (struct server_write){.run = run_give_back, .done = after_give_back, .context = take};
-    submit_take(take);
+    newer = find_newer_take(take);
+    assert(!newer || !newer->older);
+    if (newer) newer->older = take;
+    else submit_take(take);
 }
 
 static void after_confirmation(struct http_request *http, enum http_event event)
@@ -346,24 +378,30 @@ static void after_confirmation(struct http_request *http, enum http_event event)
     take->next_step(take);
 }
 
-static void confirm_client(struct take_request *take, void (*next_step)(struct take_request *take))
+static void confirm_client(struct take_request *take, enum http_reply_size size,
+                           void (*next_step)(struct take_request *take))
 {
     struct http_request *http = take->batched.request->http;
 
     take->next_step = next_step;
-    if (sdb__http_confirm_client(http, HTTP_ANY_REPLY)) next_step(take);
+    if (sdb__http_confirm_client(http, size)) next_step(take);
     else sdb__http_watch(http, after_confirmation);
 }
 
-/* After a quick commit, the first confirmation still holds. */
+/* Unless the commit was slow, the first confirmation still holds. */
 static void after_take(void *context, sdb_status status)
 {
     struct take_request *take = context;
+    const struct api_request *request = take->batched.request;
 
-    if (status == SDB_OK && take->taken.size && !take->batched.request->idempotency_key)
-        confirm_client(take, deliver_or_give_back);
-    else
+    if (status == SDB_END && take->is_too_large) {
+        confirm_client(take, HTTP_LARGE_REPLY, submit_take);
+    } else if (status == SDB_OK && take->taken.size && !request->idempotency_key) {
+        link_append(&request->server->parts->router.takes, &take->link);
+        confirm_client(take, HTTP_UNKNOWN_REPLY, deliver_or_give_back);
+    } else {
         finish_take(take, status);
+    }
 }
 
 void sdb__api_take(struct api_request *request, const struct api_take_type *type)
@@ -380,6 +418,8 @@ void sdb__api_take(struct api_request *request, const struct api_take_type *type
     take->batched.attempt.run = run_take;
     take->type = type;
     take->taken = (struct buffer){0};
+    take->older = NULL;
+    link_init(&take->link);
     request->user = take;
-    confirm_client(take, submit_take);
+    confirm_client(take, HTTP_UNKNOWN_REPLY, submit_take);
 }

@@ -54,7 +54,7 @@ struct api_take_type {
      */
     sdb_status (*take)(struct api_request *request, sdb_txn *txn, struct text_writer *out,
                        struct buffer *taken);
-    /* On the writer, in a later commit: undoes the take as far as that is still safe. */
+    /* On the writer, in a later commit: undoes the whole take, or fails and says why. */
     sdb_status (*give_back)(struct api_request *request, sdb_txn *txn, sdb_slice taken);
     const char *empty_reply; /* replaces the reply after `give_back` */
 };
@@ -62,7 +62,8 @@ struct api_take_type {
 /*
  * sdb__api_write for such a write. It first confirms that the client is still there, and gives back
  * what it took if the client has left by the end of the commit. With an Idempotency-Key it gives
- * nothing back, because a retry gets the stored reply.
+ * nothing back, because a retry gets the stored reply. What cannot be given back stays in the
+ * reply, and is logged.
  */
 void sdb__api_take(struct api_request *request, const struct api_take_type *type);
 

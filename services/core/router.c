@@ -557,6 +557,7 @@ sdb_status sdb__router_init(sdb_server *server, const struct net_address *addres
         .json_errors = true};
     size_t capacity = 0;
 
+    link_init(&router->takes);
     for (size_t i = 0; i < parts->service_count; i++)
         for (const struct route *r = parts->services[i].service->routes; r && r->method; r++)
             TRY(add_route(server, &parts->services[i], r, &capacity));

@@ -164,6 +164,7 @@ struct router {
     struct sdb_trie *first_entries; /* by path prefix: the first entry that can match */
     struct route_entry unmatched;
     struct api_request *requests; /* not finished yet */
+    struct list_link takes;       /* of request_write.c: committed, and not answered yet */
     const char *_Atomic allowed_hosts, *_Atomic allowed_origins;
     char address_host[NET_ADDRESS_TEXT_MAX]; /* the last Host that was an IP address */
     size_t max_body;

@@ -193,8 +193,8 @@ static const struct route_parameter list_parameters[] = {
 };
 
 const struct route sdb__lock_routes[] = {
-    {"POST", "/v1/locks/{name}/acquire", SDB_ROLE_WRITE, ROUTE_WRITE_BATCH, change_lock,
-     &acquire_reader,
+    {"POST", "/v1/locks/{name}/acquire", SDB_ROLE_WRITE, ROUTE_WRITE_BATCH | ROUTE_TAKES,
+     change_lock, &acquire_reader,
      .summary = "Acquire a lock, waiting in FIFO order; send `fence` in Sdb-Fence with each write",
      .body = {CONTENT_JSON, ACQUIRE_SCHEMA}, .reply = {CONTENT_JSON, LEASE_SCHEMA}},
     {"POST", "/v1/locks/{name}/renew", SDB_ROLE_WRITE, ROUTE_WRITE_BATCH, change_lock,

@@ -259,6 +259,7 @@ void sdb__lock_submit(struct api_request *request, sdb_lock_event *event)
         request->user = call;
         request->revoked = on_client_gone;
         sdb__http_mark_wait(request->http);
+        sdb__http_forget_confirmation(request->http);
         sdb__http_watch(request->http, on_http_event);
         if (sdb__http_has_hung_up(request->http)) on_client_gone(request);
     }

@@ -19,6 +19,9 @@ sdb_status sdb__cluster_find_member(const struct node_member *members, size_t co
 
 /* The rest is private to services/cluster/members. */
 
+/* Cancels the dial or resets the stream, whichever is set, without a callback. Clears both. */
+void sdb__cluster_disconnect(struct peer_connection **dial, struct net_stream **stream);
+
 #define CLUSTER_PROBE_PATH "/peer/probe"
 
 /* What is known of the path to the current leader. */

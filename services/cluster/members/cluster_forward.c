@@ -26,15 +26,22 @@ enum { MAX_CONNECTIONS = 2048 };
 
 /* ---- streams ------------------------------------------------------------------------------ */
 
+void sdb__cluster_disconnect(struct peer_connection **dial, struct net_stream **stream)
+{
+    if (*dial) sdb__peer_cancel_dial(*dial);
+    if (*stream) {
+        sdb__stream_set_handler(*stream, NULL, NULL);
+        sdb__stream_abort(*stream);
+    }
+    *dial = NULL;
+    *stream = NULL;
+}
+
 static void close_upstream(struct upstream *upstream)
 {
     struct cluster *cluster = upstream->cluster;
 
-    if (upstream->dial) sdb__peer_cancel_dial(upstream->dial);
-    if (upstream->stream) {
-        sdb__stream_set_handler(upstream->stream, NULL, NULL);
-        sdb__stream_abort(upstream->stream);
-    }
+    sdb__cluster_disconnect(&upstream->dial, &upstream->stream);
     if (upstream->forward) upstream->forward->upstream = NULL;
     sdb__timer_stop(loop_of(cluster), &upstream->idle_timer);
     link_remove(&upstream->link);
@@ -67,6 +74,7 @@ static void release_upstream(struct forward *forward)
     }
     forward->upstream = NULL;
     upstream->forward = NULL;
+    upstream->idle_since_ns = sdb__loop_now_ns(loop_of(forward->cluster));
     sdb__stream_resume(upstream->stream);
     link_append(&forwarder->idle, &upstream->link);
     sdb__timer_start(loop_of(forward->cluster), &upstream->idle_timer, IDLE_NS);
@@ -122,6 +130,17 @@ static void try_later(struct forward *forward)
     }
 }
 
+/* The time since this node last heard from the stream's other end, on any connection. */
+static uint64_t leader_silence_ms(const struct upstream *upstream)
+{
+    size_t count;
+    const struct node_member *members = sdb__node_members(upstream->cluster->node, &count);
+
+    for (size_t i = 0; i < count; i++)
+        if (members[i].peer.id == upstream->node_id) return members[i].silence_ms;
+    return UINT64_MAX;
+}
+
 /*
  * A leader that does not ping keeps a request until it sees the stream end. A reset is sent once,
  * but a FIN until it arrives. However, a FIN would also deliver a request that is still on its way.
@@ -130,16 +149,11 @@ static bool should_end_with_fin(const struct forward *forward)
 {
     struct cluster *cluster = forward->cluster;
     const uint64_t age_ms = (sdb__loop_now_ns(loop_of(cluster)) - forward->sent_ns) / NET_MS;
-    const struct node_member *members;
-    size_t count;
 
     if (forward->status || forward->has_pings || cluster->forwarder.is_stopped ||
         sdb__stream_queued(forward->upstream->stream) || MUTANT(forwarded_work_outlives_requester))
         return false;
-    members = sdb__node_members(cluster->node, &count);
-    for (size_t i = 0; i < count; i++)
-        if (members[i].peer.id == forward->upstream->node_id) return members[i].silence_ms < age_ms;
-    return false;
+    return leader_silence_ms(forward->upstream) < age_ms;
 }
 
 void sdb__forward_give_up(struct forward *forward, bool was_sent)
@@ -189,7 +203,7 @@ static bool is_hop_header(const char *name)
 {
     return sdb__http_has_token("connection, content-length, cross-origin-resource-policy, date, "
                                "expect, host, keep-alive, te, trailer, transfer-encoding, upgrade, "
-                               "x-content-type-options", name);
+                               "x-content-type-options, " HTTP_IDLE_HEADER, name);
 }
 
 /* Copies the headers to the client's reply, and returns the content type or NULL. */
@@ -207,17 +221,21 @@ static const char *copy_headers(struct http_request *http, const struct http_hea
     return type;
 }
 
-/* After a confirmation the leader may give the request something, so its reply must be awaited. */
-static void answer_ping(struct forward *forward, bool is_confirmation)
+/* After a request or a confirmation the leader may hand something over, so its reply is awaited. */
+static void promise_to_wait(struct forward *forward)
 {
     const struct cluster *cluster = forward->cluster;
 
+    forward->promised_ns =
+        sdb__loop_now_ns(loop_of(cluster)) + cluster->election_timeout_ms * NET_MS;
+}
+
+static void answer_ping(struct forward *forward, bool is_confirmation)
+{
     sdb__stream_write(forward->upstream->stream, HTTP_PING_ANSWER, sizeof HTTP_PING_ANSWER - 1);
     forward->has_pings = true;
     forward->examined = 0;
-    if (is_confirmation)
-        forward->promised_ns =
-            sdb__loop_now_ns(loop_of(cluster)) + cluster->election_timeout_ms * NET_MS;
+    if (is_confirmation) promise_to_wait(forward);
 }
 
 /* Reads a ping or the head. Returns the bytes consumed, or SIZE_MAX if they are malformed. */
@@ -345,6 +363,19 @@ static void pass_on_hangup(struct net_stream *stream)
     sdb__stream_shutdown(stream);
 }
 
+/* This spares the request a confirmation, so it is withheld if replies may not be getting here. */
+static void send_idle_time(const struct upstream *upstream, uint64_t now_ns)
+{
+    const uint64_t idle_ms = (now_ns - upstream->idle_since_ns) / NET_MS;
+    char line[48];
+
+    if (!upstream->idle_since_ns || !idle_ms ||
+        leader_silence_ms(upstream) > silence_tick_ns(upstream->cluster) / NET_MS)
+        return;
+    (void)snprintf(line, sizeof line, HTTP_IDLE_HEADER ": %" PRIu64 "\r\n", idle_ms);
+    send_text(upstream->stream, line);
+}
+
 static void send_request(struct forward *forward)
 {
     struct net_stream *stream = forward->upstream->stream;
@@ -353,6 +384,7 @@ static void send_request(struct forward *forward)
     const sdb_slice body = http ? (sdb_slice){http->body, http->body_size} : forward->call->body;
     char length[48];
 
+    forward->sent_ns = sdb__loop_now_ns(loop_of(forward->cluster));
     sdb__timer_stop(loop_of(forward->cluster), &forward->timer);
     send_text(stream, http ? forward->request->route->method : "POST");
     send_text(stream, " ");
@@ -369,11 +401,12 @@ static void send_request(struct forward *forward)
         send_text(stream, http->headers[i].value);
         send_text(stream, "\r\n");
     }
+    send_idle_time(forward->upstream, forward->sent_ns);
     (void)snprintf(length, sizeof length, "content-length: %zu\r\n\r\n", body.size);
     send_text(stream, length);
     if (body.size) sdb__stream_write(stream, body.data, body.size);
     if (forward->has_hung_up) pass_on_hangup(stream);
-    forward->sent_ns = sdb__loop_now_ns(loop_of(forward->cluster));
+    promise_to_wait(forward);
     forward->silent_ticks = 0;
     forward->has_pings = forwarder->path.ping_interval_ms != 0;
     if (!forwarder->silence_timer.active)
@@ -463,7 +496,9 @@ static bool is_abandoned(const struct forward *forward)
 {
     const struct leader_call *call = forward->call;
 
-    if (forward->request) return sdb__http_client_has_left(forward->request->http);
+    if (forward->request)
+        return forward->request->route->flags & ROUTE_TAKES &&
+               sdb__http_client_has_left(forward->request->http);
     return call->is_abandoned && call->is_abandoned(call->context);
 }
 

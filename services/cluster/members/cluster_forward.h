@@ -16,6 +16,7 @@ struct upstream {
     struct peer_connection *dial; /* until it has a stream */
     struct net_stream *stream;
     struct net_timer idle_timer;
+    uint64_t idle_since_ns; /* the end of its last reply; or 0 */
 };
 
 struct forward {

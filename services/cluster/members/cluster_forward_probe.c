@@ -50,13 +50,7 @@ static uint64_t probe_period_ms(const struct cluster *cluster)
 
 static void close_probe(struct forward_probe *probe)
 {
-    if (probe->dial) sdb__peer_cancel_dial(probe->dial);
-    if (probe->stream) {
-        sdb__stream_set_handler(probe->stream, NULL, NULL);
-        sdb__stream_abort(probe->stream);
-    }
-    probe->dial = NULL;
-    probe->stream = NULL;
+    sdb__cluster_disconnect(&probe->dial, &probe->stream);
 }
 
 void sdb__forward_probe_forget(struct cluster *cluster)

@@ -16,13 +16,7 @@ static const char release_0_4_request[] = HEAD_REQUEST("/console/grid.js");
 
 static void end_probe(struct release_probe *probe)
 {
-    if (probe->dial) sdb__peer_cancel_dial(probe->dial);
-    if (probe->stream) {
-        sdb__stream_set_handler(probe->stream, NULL, NULL);
-        sdb__stream_abort(probe->stream);
-    }
-    probe->dial = NULL;
-    probe->stream = NULL;
+    sdb__cluster_disconnect(&probe->dial, &probe->stream);
     probe->examined = 0;
     probe->is_old_release = false;
 }

@@ -417,6 +417,8 @@ bool sdb__resp_blocks(struct resp_call *call);
 sdb_status sdb__resp_start_blocking(struct resp_call *call, sdb_slice command);
 /* Returns true if this reply is to be dropped. Otherwise the connection is no longer blocked. */
 bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice reply);
+/* Whether the connection is blocked in a command whose first attempt has found nothing. */
+bool sdb__resp_has_waited(const struct resp_connection *connection);
 /* Whether the connection is blocked in a command that must take nothing: its client has left. */
 bool sdb__resp_is_abandoned(const struct resp_connection *connection);
 /* Ends a wait as if it had timed out. It may call sdb__resp_wake. */

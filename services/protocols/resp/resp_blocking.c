@@ -82,6 +82,11 @@ bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice repl
     return false;
 }
 
+bool sdb__resp_has_waited(const struct resp_connection *connection)
+{
+    return connection->blocked && connection->blocked->tried_commit != UINT64_MAX;
+}
+
 /* A client may send a command, half-close, and read the reply to its first attempt. */
 bool sdb__resp_is_abandoned(const struct resp_connection *connection)
 {
@@ -89,7 +94,7 @@ bool sdb__resp_is_abandoned(const struct resp_connection *connection)
     const uint64_t now_ns = sdb__loop_now_ns(connection->service->server->loop);
 
     if (!blocked || (connection->stream && !connection->has_hung_up)) return false;
-    return blocked->tried_commit != UINT64_MAX || now_ns - blocked->start_ns > HTTP_HALF_CLOSE_NS;
+    return sdb__resp_has_waited(connection) || now_ns - blocked->start_ns > HTTP_HALF_CLOSE_NS;
 }
 
 static bool has_running_attempt(const struct resp_connection *connection)
@@ -201,6 +206,17 @@ static void start_polling(struct resp_service *service)
         sdb__timer_start(service->server->loop, &service->block_timer, ms * NET_MS);
 }
 
+/* A member that is not current would miss the data. Clients of stale reads have accepted that. */
+static sdb_status check_may_wait(const struct resp_connection *c)
+{
+    const sdb_server *server = c->service->server;
+    const char *reason = sdb__server_staleness(server);
+
+    if (!reason || !server->node || (c->reads_stale && !c->blocked->writes)) return SDB_OK;
+    return FAIL(SDB_BUSY, "the wait has ended, because this node cannot follow its cluster (%s)",
+                reason);
+}
+
 static void after_poll(void *context, sdb_status poll_status)
 {
     struct resp_service *service = context;
@@ -213,6 +229,7 @@ static void after_poll(void *context, sdb_status poll_status)
         blocked->is_polled = false;
         if (blocked->is_over) sdb__resp_unblock(c);
         else if (blocked->is_ready || poll_status != SDB_OK) status = start_attempt(c);
+        else status = check_may_wait(c);
         if (status != SDB_OK) fail_blocked(c, status);
     }
     if (service->poll.is_due) sdb__timer_start(service->server->loop, &service->block_timer, 0);

@@ -371,6 +371,7 @@ const struct service sdb__service_resp = {.name = "resp",
                                           .start = start,
                                           .revoked = revoked,
                                           .leadership = sdb__resp_follow_leadership,
+                                          .stale = sdb__resp_retry_blocked,
                                           .drain = drain,
                                           .stop = stop,
                                           .free = free_service};

@@ -12,6 +12,7 @@
  *
  * The message of a scoped token has version 2, and its watches begin with the token's id as a u64.
  * A blocking command has the flag IS_BLOCKING, and runs only if its sender still waits for it.
+ * After its first attempt it also has HAS_WAITED, and needs a confirmation as other waits do.
  * A result with a failed status has the error message in place of the replies. Pipelined commands
  * stop when their replies are large or they have taken long, and the rest is submitted when the
  * client has read the replies.
@@ -28,7 +29,7 @@
 
 enum { MESSAGE_VERSION = 1, SCOPED_VERSION = 2, MESSAGE_HEAD = 7, TOKEN_ID_SIZE = 8 };
 enum { RESULT_HEAD = 13 };
-enum { IS_RESP3 = 1, IS_BLOCK = 2, IS_BLOCKING = 4 };
+enum { IS_RESP3 = 1, IS_BLOCK = 2, IS_BLOCKING = 4, HAS_WAITED = 8 };
 
 struct resp_write {
     struct resp_service *service;
@@ -41,6 +42,7 @@ struct resp_write {
     sdb_slice watches, commands; /* in `message` */
     bool has_killed_script; /* so it must not run again */
     bool is_abandoned;      /* as of the start of its attempt */
+    size_t max_reply;       /* a larger one is undone with SDB_END, until its path is confirmed */
     struct buffer result;
     size_t size;
     uint8_t message[];
@@ -116,6 +118,7 @@ static sdb_status run_write_commands(struct resp_write *write, struct resp_call 
     else if (write->connection && write->connection->watch_failed)
         TRY(sdb__reply_null_array(call->reply));
     else TRY(sdb__resp_run_block(call, write->watches, write->commands));
+    if (call->reply->bytes.size > write->max_reply) return SDB_END;
     TRY(set_result(write, SDB_OK, used, call->has_selected ? call->space : "",
                    resp_bytes_of(&call->reply->bytes)));
     put_u32(write->result.data + 9, (uint32_t)writer->messages.size);
@@ -299,6 +302,7 @@ static struct resp_write *new_write(struct resp_service *service, size_t size,
         .local = {.prepare = prepare_resp_write, .run = run_write, .done = done, .context = write},
         .remote = {.path = PEER_PATH, .done = after_remote_write, .is_abandoned = check_abandoned,
                    .context = write},
+        .max_reply = SIZE_MAX,
         .size = size};
     return write;
 }
@@ -340,7 +344,8 @@ sdb_status sdb__resp_start_write(struct resp_connection *connection, sdb_slice c
     to = write->message;
     *to++ = token_size ? SCOPED_VERSION : MESSAGE_VERSION;
     *to++ = (uint8_t)((connection->is_resp3 ? IS_RESP3 : 0) | (is_block ? IS_BLOCK : 0) |
-                      (connection->blocked ? IS_BLOCKING : 0));
+                      (connection->blocked ? IS_BLOCKING : 0) |
+                      (sdb__resp_has_waited(connection) ? HAS_WAITED : 0));
     *to++ = (uint8_t)space_size;
     put_u32(to, (uint32_t)(token_size + watches_size));
     to = mempcpy(to + 4, space, space_size);
@@ -373,21 +378,32 @@ static void reply_to_peer(struct resp_write *write, sdb_status status)
     free_write(write);
 }
 
+static void submit_confirmed(struct http_request *http, enum http_event event)
+{
+    const struct api_request *request = http->user;
+    struct resp_write *write = request->user;
+
+    (void)event;
+    sdb__http_watch(http, NULL);
+    write->max_reply = sdb__http_max_safe_reply(http);
+    sdb__write_submit(request->server, &write->local);
+}
+
+static void confirm_and_submit(struct http_request *http, enum http_reply_size size)
+{
+    if (sdb__http_confirm_client(http, size)) submit_confirmed(http, HTTP_CONFIRMED);
+    else sdb__http_watch(http, submit_confirmed);
+}
+
 static void after_peer_write(void *context, sdb_status status)
 {
     struct resp_write *write = context;
 
     ASIDE((sdb__resp_after_write(write->service, &write->local), SDB_OK));
-    reply_to_peer(write, status);
-}
-
-static void submit_confirmed(struct http_request *http, enum http_event event)
-{
-    const struct api_request *request = http->user;
-
-    (void)event;
-    sdb__http_watch(http, NULL);
-    sdb__write_submit(request->server, &((struct resp_write *)request->user)->local);
+    if (status == SDB_END && write->max_reply != SIZE_MAX)
+        confirm_and_submit(write->request->http, HTTP_LARGE_REPLY);
+    else
+        reply_to_peer(write, status);
 }
 
 static void write_for_peer(struct api_request *request)
@@ -404,11 +420,12 @@ static void write_for_peer(struct api_request *request)
     if (http->body_size) memcpy(write->message, http->body, http->body_size);
     status = locate_parts(write);
     request->user = write;
+    if (status == SDB_OK && write->message[1] & HAS_WAITED)
+        sdb__http_forget_confirmation(request->http);
     if (status != SDB_OK)
         reply_to_peer(write, status);
-    else if (write->message[1] & IS_BLOCKING &&
-             !sdb__http_confirm_client(request->http, HTTP_ANY_REPLY))
-        sdb__http_watch(request->http, submit_confirmed);
+    else if (write->message[1] & IS_BLOCKING)
+        confirm_and_submit(request->http, HTTP_UNKNOWN_REPLY);
     else
         sdb__write_submit(request->server, &write->local);
 }

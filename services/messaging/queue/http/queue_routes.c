@@ -511,7 +511,7 @@ const struct route sdb__queue_routes[] = {
      .reply = {CONTENT_JSON,
                ONE_OR_MANY(SCHEMA_OBJECT("\"duplicate\":" SCHEMA_BOOLEAN INTEGER("id")))},
      .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
-    {"POST", QUEUE "/receive", SDB_ROLE_WRITE, ROUTE_WRITE_BATCH, handle_receive,
+    {"POST", QUEUE "/receive", SDB_ROLE_WRITE, ROUTE_WRITE_BATCH | ROUTE_TAKES, handle_receive,
      &(const struct queue_action){.run = receive_messages},
      "Lease messages, waiting up to wait_ms for the first",
      .body = {CONTENT_JSON,

@@ -36,6 +36,7 @@ struct long_poll {
     struct net_timer timeout;
     size_t max;
     uint64_t wait_ms;
+    uint64_t first_round;     /* the first that looks for its messages */
     uint64_t asked_ns;        /* for the confirmation that is pending; or 0 */
     uint64_t confirmed_until; /* the last round for which it is confirmed; or 0 */
 };
@@ -129,6 +130,7 @@ static void begin_waiting(void *context, sdb_status status)
     } else if ((group = find_group(service, queue_name_of(request))) == NULL) {
         sdb__api_fail(end_poll(poll), SDB_NOMEM);
     } else {
+        poll->first_round = service->round + 1;
         link_append(&group->polls, &poll->link);
         request->revoked = on_revoked;
         sdb__http_watch(request->http, on_http_event);
@@ -211,9 +213,12 @@ static bool wake_group(const struct queue_service *service, struct poll_group *g
 
     for (struct list_link *link = group->polls.next; link != &group->polls && left;) {
         struct long_poll *poll = CONTAINER_OF(link, struct long_poll, link);
-        const bool is_confirmed = poll->confirmed_until >= service->round ||
-                                  sdb__http_confirm_client(poll->request->http, HTTP_ANY_REPLY);
+        struct http_request *http = poll->request->http;
+        bool is_confirmed = poll->confirmed_until >= service->round;
 
+        if (!is_confirmed && service->round > poll->first_round)
+            sdb__http_forget_confirmation(http);
+        is_confirmed = is_confirmed || sdb__http_confirm_client(http, HTTP_UNKNOWN_REPLY);
         link = link->next;
         if (!is_confirmed && !poll->asked_ns) poll->asked_ns = now_ns;
         if (is_confirmed || now_ns - poll->asked_ns < RESERVATION_NS)

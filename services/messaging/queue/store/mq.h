@@ -96,6 +96,15 @@ static inline sdb_slice mq_key(struct mq_key *key, const struct mq *mq, enum mq_
     return mq_key_add(key, &(uint8_t){(uint8_t)table}, 1);
 }
 
+/*
+ * A queue's epoch is a number that lasts until a purge or drop. It is stored under the empty dedupe
+ * key, which no message can have and which older releases accept.
+ */
+static inline sdb_slice mq_epoch_key(struct mq_key *key, const struct mq *mq)
+{
+    return mq_key(key, mq, MQ_DEDUPE);
+}
+
 static inline sdb_slice mq_lane_key(struct mq_key *key, const struct mq *mq, unsigned lane,
                                     uint64_t time_ms)
 {
@@ -152,7 +161,8 @@ sdb_status sdb__mq_reserve_id(sdb_keyspace *keyspace, uint64_t id);
 sdb_status sdb__mq_receive(struct mq *mq, size_t max, uint64_t visibility_ms, sdb_mq_batch *batch);
 /*
  * An mq_fn that undoes a committed receive whose messages nobody has seen. `undo` is an sdb_slice
- * of what that receive has added to mq.undo. A message that has changed since stays as it is.
+ * of what that receive has added to mq.undo. SDB_CONSTRAINT: one of them has since been
+ * delivered again or removed, or if the queue has been purged or dropped.
  */
 sdb_status sdb__mq_give_back(struct mq *mq, void *undo);
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* mq_consume.c: leasing messages, and settling their deliveries. */
+#include <inttypes.h>
+
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/guard/backoff.h"
@@ -37,14 +39,45 @@ static sdb_status change_state(struct mq *mq, struct mq_record *record, sdb_mq_s
 /* An item of mq.undo. The error follows it, and then the body if the delivery removes that. */
 struct undo_item {
     struct mq_record record; /* before the delivery; of its slices, only the sizes count */
-    bool is_removed;
+    uint64_t epoch;          /* the queue's, if the delivery removes the message; or 0 */
 };
+
+/* It is 0 if the queue has none. */
+static sdb_status read_epoch(const struct mq *mq, uint64_t *out_epoch)
+{
+    struct mq_key key;
+    sdb_slice value;
+    const sdb_status status = sdb_get(mq->txn, mq->keyspace, mq_epoch_key(&key, mq), &value);
+
+    *out_epoch = 0;
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    if (value.size != sizeof *out_epoch) return sdb__mq_fail_damaged(mq);
+    *out_epoch = get_u64(value.data);
+    return SDB_OK;
+}
+
+static sdb_status write_epoch(const struct mq *mq, uint64_t epoch)
+{
+    struct mq_key key;
+    uint8_t value[sizeof epoch];
+
+    put_u64(value, epoch);
+    return sdb_put(mq->txn, mq->keyspace, mq_epoch_key(&key, mq), (sdb_slice){value, sizeof value});
+}
 
 static sdb_status note_undo(const struct mq *mq, const struct mq_record *record)
 {
-    struct undo_item item = {*record, mq->options.at_most_once};
+    struct undo_item item = {*record, 0};
 
-    if (!item.is_removed) item.record.body.size = 0;
+    if (mq->options.at_most_once) {
+        TRY(read_epoch(mq, &item.epoch));
+        if (!item.epoch) {
+            item.epoch = record->id; /* no message outlives an epoch, and no id is used twice */
+            TRY(write_epoch(mq, item.epoch));
+        }
+    } else {
+        item.record.body.size = 0;
+    }
     TRY(sdb__buffer_append(mq->allocator, mq->undo, &item, sizeof item));
     TRY(sdb__buffer_append(mq->allocator, mq->undo, record->error.data, record->error.size));
     return sdb__buffer_append(mq->allocator, mq->undo, record->body.data, item.record.body.size);
@@ -92,16 +125,27 @@ sdb_status sdb__mq_receive(struct mq *mq, size_t max, uint64_t visibility_ms, sd
     return SDB_OK;
 }
 
-static sdb_status restore_message(struct mq *mq, struct undo_item *item)
+static sdb_status restore_removed(struct mq *mq, const struct undo_item *item)
 {
-    struct mq_record *before = &item->record, now = {0};
+    uint64_t epoch;
+
+    TRY(read_epoch(mq, &epoch));
+    if (epoch != item->epoch)
+        return FAIL(SDB_CONSTRAINT, "queue \"%s\" has been purged or dropped", mq->name);
+    return sdb__mq_store(mq, &item->record);
+}
+
+/* Nobody has the receipt, so a dead letter of this delivery is one whose lease has ended. */
+static sdb_status restore_leased(struct mq *mq, struct mq_record *before)
+{
+    struct mq_record now = {0};
     const sdb_status status = sdb__mq_load(mq, before->id, &now);
 
     if (status < SDB_OK) return status;
-    before->deliveries++;
-    if (item->is_removed) return status == SDB_OK ? SDB_OK : sdb__mq_store(mq, before);
-    if (status != SDB_OK || now.state != SDB_MQ_LEASED || now.deliveries != before->deliveries)
-        return SDB_OK;
+    if (status != SDB_OK || now.deliveries != before->deliveries ||
+        (now.state != SDB_MQ_LEASED && now.state != SDB_MQ_DEAD))
+        return FAIL(SDB_CONSTRAINT, "message %" PRIu64 " has been removed or queued again",
+                    before->id);
     before->body = now.body;
     TRY(sdb__mq_unlink(mq, &now));
     return sdb__mq_store(mq, before);
@@ -119,7 +163,8 @@ sdb_status sdb__mq_give_back(struct mq *mq, void *undo)
         item.record.error.data = at += sizeof item;
         item.record.body.data = at += item.record.error.size;
         at += item.record.body.size;
-        TRY(restore_message(mq, &item));
+        item.record.deliveries++;
+        TRY(item.epoch ? restore_removed(mq, &item) : restore_leased(mq, &item.record));
     }
     return sdb__signal_subject_on_commit(mq->txn, MQ_KEYSPACE, mq->name);
 }

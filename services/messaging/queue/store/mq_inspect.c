@@ -247,7 +247,11 @@ sdb_status sdb__mq_purge(struct mq *mq, unsigned flags)
     struct mq_record record = {0};
     sdb_status status;
 
-    if (!(flags & SDB_MQ_DEAD_ONLY)) return sdb_del_range(mq->txn, mq->keyspace, &all);
+    if (!(flags & SDB_MQ_DEAD_ONLY)) {
+        TRY(sdb_del_range(mq->txn, mq->keyspace, &all));
+        status = sdb_del(mq->txn, mq->keyspace, mq_epoch_key(&key, mq));
+        return status == SDB_NOTFOUND ? SDB_OK : status;
+    }
     while ((status = next_record(mq, MQ_DEAD, &record)) == SDB_OK) TRY(sdb__mq_remove(mq, &record));
     return status == SDB_END ? SDB_OK : status;
 }

@@ -133,9 +133,13 @@ sdb_status sdb__topic_apply_poll(struct topic_change *change)
     if (!change->request->must_take_nothing)
         TRY(sdb_topic_poll(change->db, change->txn, &query.consumer, sdb__topic_write_message,
                            &page));
-    if (change->taken)
-        TRY(sdb__buffer_append(change->db->allocator, change->taken, page.ranges,
-                               page.range_count * sizeof *page.ranges));
+    for (size_t i = 0; change->taken && i < page.range_count; i++) {
+        const struct offset_range *range = &page.ranges[i];
+        struct topic_take take = {range->partition, range->first, range->last, 0};
+
+        TRY(sdb__topic_note_take(change->db, change->txn, change->topic, change->group, &take));
+        TRY(sdb__buffer_append(change->db->allocator, change->taken, &take, sizeof take));
+    }
     write_text(page.out, "],\n\"commit\":[");
     for (size_t i = 0; i < page.range_count && !query.consumer.auto_commit; i++)
         sdb__write_format(page.out, "%s{\"partition\":%" PRIu64 ",\"first\":%" PRIu64 ",\"last\":%"
@@ -160,25 +164,13 @@ static sdb_status take_and_commit(struct api_request *request, sdb_txn *txn,
     return status;
 }
 
-static sdb_status note_group_offset(void *offsets, const sdb_topic_partition *partition)
-{
-    ((uint64_t *)offsets)[partition->partition] = partition->group_offset;
-    return SDB_OK;
-}
-
-/* If another consumer has gone on from there, a step back would deliver its messages twice. */
 static sdb_status rewind_group(struct api_request *request, sdb_txn *txn, sdb_slice taken)
 {
-    const char *topic = topic_capture(request, 0), *group = topic_capture(request, 1);
-    const struct offset_range *ranges = taken.data;
-    uint64_t offsets[SDB_TOPIC_PARTITIONS_MAX] = {0};
-    sdb_db *db = request->server->db;
+    const struct topic_take *takes = taken.data;
 
-    TRY(sdb_topic_partitions(db, txn, topic, group, note_group_offset, offsets));
-    for (size_t i = 0; i < taken.size / sizeof *ranges; i++)
-        if (offsets[ranges[i].partition] == ranges[i].last + 1)
-            TRY(sdb_topic_seek(db, txn, topic, group, (unsigned)ranges[i].partition,
-                               ranges[i].first));
+    for (size_t i = 0; i < taken.size / sizeof *takes; i++)
+        TRY(sdb__topic_give_back(request->server->db, txn, topic_capture(request, 0),
+                                 topic_capture(request, 1), takes[i]));
     return SDB_OK;
 }
 
@@ -279,6 +271,7 @@ static void after_check(struct topic_waiter *waiter)
         advance(waiter, READY);
         return;
     }
+    sdb__http_forget_confirmation(waiter->change.request->http);
     sdb__poller_wake_in(&service->waiter_poller, waiter->needs_check ? 0 : SIGNAL_POLL_MS);
     /* A hang-up before the wait began does not repeat its event. */
     advance(waiter, sdb__http_has_hung_up(waiter->change.request->http) ? ABANDONED : WAITING);

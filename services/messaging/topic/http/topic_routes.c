@@ -239,8 +239,8 @@ const struct route sdb__topic_routes[] = {
     {"DELETE", GROUP_PATH, SDB_ROLE_WRITE, WRITES(drop_group),
      .summary = "Delete a group with its offsets and its push subscription", .status = 204,
      .scope = {SCOPE_BY_NAME, SCOPE_TOPIC}},
-    {"POST", GROUP_PATH "/poll", SDB_ROLE_WRITE, ROUTE_WRITE_BATCH, sdb__topic_handle_wait,
-     &(const struct change_type){sdb__topic_apply_poll},
+    {"POST", GROUP_PATH "/poll", SDB_ROLE_WRITE, ROUTE_WRITE_BATCH | ROUTE_TAKES,
+     sdb__topic_handle_wait, &(const struct change_type){sdb__topic_apply_poll},
      .summary = "Join a group, commit the previous batch, and get the next one",
      .body = JSON(STRING("member") "," INTEGER("session_ms") "," INTEGER("limit") ","
                   INTEGER("wait_ms") "," BOOLEAN("auto_commit") "," RANGES),

@@ -10,6 +10,7 @@
  */
 #include "services/messaging/topic/store/topic_group.h"
 
+#include "engine/base/clock.h"
 #include "engine/base/heap_local.h"
 #include "engine/base/mutant.h"
 #include "index/kv/core/txn_expiry.h"
@@ -188,11 +189,17 @@ sdb_status sdb__topic_group_join(struct topic_group *group, const sdb_topic_cons
 /* Unlike sdb__topic_group_select, it does not skip what retention has removed. */
 static sdb_status read_offset(struct topic_group *group, uint64_t partition, uint64_t *out_offset)
 {
+    const struct topic_store *store = group->log.store;
     struct topic_key key;
+    sdb_slice value;
+    sdb_status status;
 
     TRY(sdb__topic_select(&group->log, partition));
-    return topic_errors_only(sdb__topic_get(group->log.store, offset_key(&key, group), out_offset,
-                                            sizeof *out_offset));
+    *out_offset = group->epoch = 0;
+    status = sdb_get(store->txn, store->keyspace, offset_key(&key, group), &value);
+    if (status != SDB_OK) return topic_errors_only(status);
+    TRY(sdb__topic_decode(&value, out_offset, sizeof *out_offset));
+    return value.size ? sdb__topic_decode(&value, &group->epoch, sizeof group->epoch) : SDB_OK;
 }
 
 sdb_status sdb__topic_group_select(struct topic_group *group, uint64_t partition,
@@ -205,10 +212,12 @@ sdb_status sdb__topic_group_select(struct topic_group *group, uint64_t partition
 
 sdb_status sdb__topic_group_set_offset(struct topic_group *group, uint64_t offset)
 {
+    const uint64_t record[] = {offset, group->epoch};
     struct topic_key key;
 
     if (!group->exists) TRY(sdb__topic_group_save(group));
-    return sdb__topic_put(group->log.store, offset_key(&key, group), &offset, sizeof offset);
+    return sdb__topic_put(group->log.store, offset_key(&key, group), record,
+                          group->epoch ? sizeof record : sizeof offset);
 }
 
 /* ---- the public functions ----------------------------------------------------------------- */
@@ -218,6 +227,7 @@ struct group_change {
     const char *topic, *group, *member;
     unsigned partition;
     uint64_t first, last;
+    struct topic_take *take;
 };
 
 static sdb_status change_group(struct topic_store *store, void *context)
@@ -253,7 +263,7 @@ static sdb_status commit_range(struct topic_group *group, const struct group_cha
 sdb_status sdb_topic_commit(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
                             unsigned partition, uint64_t first, uint64_t last)
 {
-    struct group_change change = {commit_range, topic, group, NULL, partition, first, last};
+    struct group_change change = {commit_range, topic, group, NULL, partition, first, last, NULL};
 
     return sdb__topic_transact(db, txn, SDB_TXN_WRITE, change_group, &change);
 }
@@ -264,6 +274,7 @@ static sdb_status seek_group(struct topic_group *group, const struct group_chang
 
     TRY(sdb__topic_select(&group->log, change->partition));
     end = group->log.head.next_offset;
+    group->epoch = 0;
     return sdb__topic_group_set_offset(group, change->first < end ? change->first : end);
 }
 
@@ -271,6 +282,50 @@ sdb_status sdb_topic_seek(sdb_db *db, sdb_txn *txn, const char *topic, const cha
                           unsigned partition, uint64_t offset)
 {
     struct group_change change = {seek_group, topic, group, NULL, partition, .first = offset};
+
+    return sdb__topic_transact(db, txn, SDB_TXN_WRITE, change_group, &change);
+}
+
+static sdb_status note_epoch(struct topic_group *group, const struct group_change *change)
+{
+    uint64_t offset;
+
+    TRY(read_offset(group, change->take->partition, &offset));
+    if (!group->epoch) {
+        group->epoch = sdb__random_seed() | 1;
+        TRY(sdb__topic_group_set_offset(group, offset));
+    }
+    change->take->epoch = group->epoch;
+    return SDB_OK;
+}
+
+sdb_status sdb__topic_note_take(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
+                                struct topic_take *take)
+{
+    struct group_change change = {note_epoch, topic, group, .take = take};
+
+    return sdb__topic_transact(db, txn, SDB_TXN_WRITE, change_group, &change);
+}
+
+static sdb_status undo_take(struct topic_group *group, const struct group_change *change)
+{
+    const struct topic_take *take = change->take;
+    uint64_t offset;
+
+    TRY(read_offset(group, take->partition, &offset));
+    if (group->epoch == take->epoch && offset == take->last + 1)
+        return sdb__topic_group_set_offset(group, take->first);
+    return FAIL(SDB_CONSTRAINT,
+                "group %s has %s since it took offsets %llu to %llu of partition %u",
+                group->name, group->epoch == take->epoch ? "gone on" : "been moved or dropped",
+                (unsigned long long)take->first, (unsigned long long)take->last,
+                group->log.partition);
+}
+
+sdb_status sdb__topic_give_back(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
+                                struct topic_take take)
+{
+    struct group_change change = {undo_take, topic, group, .take = &take};
 
     return sdb__topic_transact(db, txn, SDB_TXN_WRITE, change_group, &change);
 }

@@ -15,6 +15,7 @@ struct topic_group {
     const char *name;
     bool exists, has_changed;
     unsigned member_count;
+    uint64_t epoch; /* of the selected partition's offset; or 0 */
     uint16_t owners[SDB_TOPIC_PARTITIONS_MAX]; /* member numbers, which count from 1; 0 is none */
     struct group_member members[SDB_TOPIC_MEMBERS_MAX];
 };
@@ -40,6 +41,21 @@ sdb_status sdb__topic_group_select(struct topic_group *group, uint64_t partition
 sdb_status sdb__topic_group_set_offset(struct topic_group *group, uint64_t offset);
 /* The key of the group's push subscription, which is dropped with the group. */
 sdb_slice sdb__topic_push_key(struct topic_key *key, uint64_t topic_id, const char *group);
+
+/*
+ * The offsets that a poll has committed for its group in one partition. The epoch is a random
+ * number that is stored with the group's offset, and lasts until a seek or a drop.
+ */
+struct topic_take {
+    uint64_t partition, first, last, epoch;
+};
+
+/* In the transaction of the poll: sets take->epoch. */
+sdb_status sdb__topic_note_take(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
+                                struct topic_take *take);
+/* Moves the group back. SDB_CONSTRAINT: it has consumed more, or the epoch has ended. */
+sdb_status sdb__topic_give_back(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
+                                struct topic_take take);
 
 /* ---- topic_consume.c ---------------------------------------------------------------------- */
 

@@ -32,6 +32,8 @@ class FaultyProxy(cluster_harness.Proxy):
                     data = fault(hello[CHANNEL_AT], is_client, data)
                 if data is None:
                     threading.Event().wait()
+                while self.is_cut(hello):
+                    time.sleep(0.01)
                 target.sendall(data)
         with contextlib.suppress(OSError):
             target.shutdown(socket.SHUT_WR)
@@ -103,7 +105,6 @@ def dead_streams(cluster):
     waits, token = start_waits(leader, follower)
     FaultyProxy.fault = lambda channel, is_client, data: (
         None if channel == HTTP_CHANNEL and is_client else data)
-    time.sleep(0.1)  # a stream that has just worked is not confirmed again
     offer(leader, token)
     check_nothing_was_taken(leader)
     check_empty_ends(waits)
@@ -115,7 +116,6 @@ def dead_streams(cluster):
     wait_for(lambda: gauge(follower, "sdb_resp_blocked_clients"), "the pop to block")
     FaultyProxy.fault = lambda channel, is_client, data: (
         None if channel == HTTP_CHANNEL and not is_client and data.startswith(b"HTTP") else data)
-    time.sleep(0.1)
     offer(leader, token)
     assert leader.redis().call("RPUSH", "list", "item") == 1
     check_nothing_was_taken(leader)
@@ -161,6 +161,160 @@ def leaving_clients(cluster):
         client = node.send("POST", ONCE, {})
         client.sock.shutdown(socket.SHUT_WR)
         assert len(receive(client).json()["messages"]) == 1
+
+
+def values_of(reply):
+    return [message.get("value", message.get("body")) for message in reply["messages"]]
+
+
+def publish(leader, *values):
+    leader.call("POST", "/v1/topics/t/messages", {"messages": [{"value": v} for v in values]})
+
+
+def overtaken_takes(cluster):
+    leader, _ = prepare(cluster)
+    one = {"auto_commit": True, "limit": 1}
+
+    def check_stays_in_reply(path, value, *requests):
+        """The requests run between the take and its give-back. Returns the last one's reply."""
+        warnings = leader.log().count("cannot give back")
+        others = []
+        with held_commit(cluster) as wait_for_commit:
+            client = leader.send("POST", path, {**LONG, **(one if path == POLL else {})})
+            wait_for_commit()
+            client.sock.shutdown(socket.SHUT_WR)
+            for request in requests:
+                others.append(leader.send(*request))
+                leader.call("GET", "/health")
+        replies = [receive(other) for other in others]
+        assert all(reply.status // 100 == 2 for reply in replies), replies
+        assert values_of(receive(client).json()) == [value]
+        wait_for(lambda: leader.log().count("cannot give back") > warnings, "the warning")
+        return replies[-1]
+
+    publish(leader, "n0", "n1", "n2")
+    assert values_of(check_stays_in_reply(POLL, "n0", ("POST", POLL, one)).json()) == ["n1"]
+    seek = "/v1/topics/t/groups/g/seek"
+    check_stays_in_reply(POLL, "n2", ("POST", seek, {"end": True}))
+    assert not values_of(leader.call("POST", POLL, one))
+    publish(leader, "n3")
+    check_stays_in_reply(POLL, "n3", ("POST", seek, {"partition": 0, "offset": 3}),
+                         ("POST", POLL, one))
+    assert not values_of(leader.call("POST", POLL, one))
+
+    queue = "/v1/queues/once"
+    for requests in ([("DELETE", f"{queue}/messages")],
+                     [("DELETE", queue), ("PUT", queue, {"at_most_once": True})]):
+        leader.call("POST", f"{queue}/messages", {"body": "old"})
+        check_stays_in_reply(ONCE, "old", *requests, ("POST", f"{queue}/messages", {"body": "new"}),
+                             ("POST", ONCE, {}))
+        assert not values_of(leader.call("POST", ONCE, {}))
+
+
+def two_lost_polls(cluster):
+    leader, follower = prepare(cluster)
+    publish(leader, "n0", "n1")
+    polls = []
+    with held_commit(cluster) as wait_for_commit:
+        for _ in range(2):
+            polls.append(follower.send("POST", POLL, {"auto_commit": True, "limit": 1}))
+            wait_for_commit()
+            time.sleep(0.2)  # longer than a confirmation holds
+        follower.process.send_signal(signal.SIGSTOP)
+    wait_for(lambda: leader.log().count(POLL) == 2, "the leader to end the polls")
+    assert values_of(leader.call("POST", POLL, {"auto_commit": True})) == ["n0", "n1"]
+
+
+def confirmations(cluster):
+    leader, follower = prepare(cluster)
+    client, asked, delayed = follower.redis(), [], []
+
+    def slow_commits(channel, is_client, data):
+        if channel == LOG_CHANNEL and len(data) > 64:
+            time.sleep(0.015)
+        elif channel == HTTP_CHANNEL and is_client and data.startswith(b"POST") and delayed:
+            time.sleep(0.2)
+        elif b"Sdb-Confirm" in data:
+            asked.append(data)
+        return data
+
+    def take_all():
+        """Returns how often the follower was asked."""
+        leader.call("POST", "/v1/queues/once/messages", {"body": "once"})
+        publish(leader, "news")
+        leader.redis().call("RPUSH", "list", "item")
+        asked.clear()
+        time.sleep(0.2)  # the stream has been idle for longer than a confirmation holds
+        assert values_of(follower.call("POST", ONCE, LONG)) == ["once"]
+        assert values_of(follower.call("POST", POLL, {**LONG, "auto_commit": True})) == ["news"]
+        assert client.call("BLPOP", "list", 0) == ["list", "item"]
+        token = follower.call("POST", f"{LOCK}/acquire", LONG)["token"]
+        follower.call("POST", f"{LOCK}/release", {"token": token})
+        return len(asked)
+
+    FaultyProxy.fault = slow_commits
+    wait_for(lambda: take_all() == 0, "takes without a confirmation")
+    delayed.append(True)
+    assert take_all() >= 4
+
+
+def large_replies(cluster):
+    leader, follower = prepare(cluster)
+    large, client = "x" * 5000, follower.redis()
+
+    def pop():
+        with contextlib.suppress(RedisError):
+            return client.call("BLPOP", "list", 1)[1:]
+        return []
+
+    def take():
+        return values_of({"messages": [], **follower.request("POST", ONCE, {}).json()})
+
+    leader.call("POST", "/v1/queues/once/messages", {"body": large})
+    leader.redis().call("RPUSH", "list", large)
+    for attempt in (pop, take):
+        time.sleep(0.2)  # no large reply has just passed
+        follower.call("PUT", "/v1/queues/jobs", {})
+        FaultyProxy.fault = lambda channel, is_client, data: (
+            None if channel == HTTP_CHANNEL and not is_client and len(data) > 1400 else data)
+        assert attempt() == []
+        FaultyProxy.fault = None
+        follower.call("PUT", "/v1/queues/jobs", {})
+        assert attempt() == [large]
+
+
+def cut_off_follower(cluster):
+    leader, follower = prepare(cluster)
+    leader.redis().call("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+    read = ("BLOCK", 0, "STREAMS", "s")
+    commands = [("BLPOP", "list", 0), ("XREADGROUP", "GROUP", "g", "c", *read, ">"),
+                ("XREAD", *read, "$"), ("XREAD", *read, 0)]
+    *clients, stale = [follower.redis() for _ in commands]
+    stale.call("READONLY")
+    cluster.wait_until_healthy()
+    for client, command in zip((*clients, stale), commands):
+        client.send(command)
+    wait_for(lambda: gauge(follower, "sdb_resp_blocked_clients") == 4, "the commands to block")
+    time.sleep(0.3)  # their first attempts end
+    cluster.isolated = follower
+    for client in clients:
+        try:
+            raise AssertionError(client.read())
+        except RedisError as error:
+            assert str(error).startswith("TRYAGAIN"), error
+
+    # Only a take ends with a half-close while it waits for a leader.
+    write = follower.send("POST", "/v1/queues/once/messages", {"body": "once"})
+    take = follower.send("POST", JOBS, {})
+    time.sleep(0.4)
+    for client in (write, take):
+        client.sock.shutdown(socket.SHUT_WR)
+    assert b"client has closed" in receive(take).body
+    cluster.isolated = None
+    reply = receive(write)
+    assert reply.status // 100 == 2 or b"no leader accepted" in reply.body, reply
+    leader.redis().call("XADD", "s", "1-1", "k", "v")
+    assert stale.read() == [["s", [["1-1", ["k", "v"]]]]]
 
 
 def leaving_pop(cluster):

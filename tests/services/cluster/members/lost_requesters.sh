@@ -11,7 +11,12 @@ fi
 script=tests/services/cluster/members/lost_requesters.py
 python_check "waits on dead streams take nothing, and end on both nodes" $script dead_streams
 python_check "what a client took as it left is given back" $script leaving_clients
+python_check "a give-back undoes no poll, seek, purge or drop" $script overtaken_takes
 if [ "$(test_count 0 1)" = 1 ]; then
+    python_check "two lost polls of a group are both given back" $script two_lost_polls
+    python_check "a prompt request needs no confirmation, and a late one does" $script confirmations
+    python_check "a path that drops large replies loses no message" $script large_replies
+    python_check "a cut-off follower ends blocked commands, but no write" $script cut_off_follower
     python_check "a blocking pop does not run after its client has left" $script leaving_pop
     python_check "a stopped follower's waits take nothing" $script stopped_follower
     python_check "nor do those of a silent follower that answers no pings" $script old_follower
