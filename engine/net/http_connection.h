@@ -51,6 +51,7 @@ struct http_connection {
     uint64_t replied_ns; /* when its last reply ended; or 0 */
     /* When a large reply or a padded ping was sent that has reached the client; or 0. */
     uint64_t full_packet_ns;
+    bool expects_large; /* the last reply whose size was unknown turned out to be large */
 };
 
 /* What is known of the client of one exchange. */
@@ -61,7 +62,8 @@ struct http_presence {
     uint64_t pings, answers, confirming_ping;
     unsigned ticks_since_ping, silent_ticks;
     bool has_pings, is_wait, is_confirming, has_left;
-    bool is_padded; /* the last confirmation */
+    bool is_padded;        /* the last confirmation */
+    bool has_unknown_size; /* it was confirmed with HTTP_UNKNOWN_REPLY */
 };
 
 struct http_exchange {

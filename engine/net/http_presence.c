@@ -95,6 +95,8 @@ void sdb__http_note_reply(const struct http_exchange *exchange)
 
     connection->replied_ns = exchange->server->loop->now_ns;
     if (exchange->written >= FULL_PACKET_BYTES) connection->full_packet_ns = connection->replied_ns;
+    if (exchange->presence.has_unknown_size)
+        connection->expects_large = exchange->written > SMALL_BODY_BYTES;
 }
 
 /* ---- ticks -------------------------------------------------------------------------------- */
@@ -220,6 +222,9 @@ bool sdb__http_confirm_client(struct http_request *request, enum http_reply_size
     if (!is_checked(exchange) || sdb__http_has_hung_up(request)) return true;
     assert(!exchange->status && connection->body.state == BODY_DONE);
     if (presence->is_confirming) return false;
+    presence->has_unknown_size |= size == HTTP_UNKNOWN_REPLY;
+    /* Asking first takes one round trip, and asking after a rollback takes two. */
+    if (size == HTTP_UNKNOWN_REPLY && connection->expects_large) size = HTTP_LARGE_REPLY;
     if (!presence->has_pings) {
         if (is_known_alive(connection)) return true;
     } else if (is_recent(exchange->server, presence->proven_ns) &&

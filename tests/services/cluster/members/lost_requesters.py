@@ -273,8 +273,8 @@ def large_replies(cluster):
     leader.call("POST", "/v1/queues/once/messages", {"body": large})
     leader.redis().call("RPUSH", "list", large)
     for attempt in (pop, take):
-        time.sleep(0.2)  # no large reply has just passed
-        follower.call("PUT", "/v1/queues/jobs", {})
+        follower.call("POST", JOBS, {})  # no large reply is expected after this one
+        time.sleep(0.2)  # and no full packet, such as its confirmation, has just passed
         FaultyProxy.fault = lambda channel, is_client, data: (
             None if channel == HTTP_CHANNEL and not is_client and len(data) > 1400 else data)
         assert attempt() == []
@@ -315,6 +315,28 @@ def cut_off_follower(cluster):
     assert reply.status // 100 == 2 or b"no leader accepted" in reply.body, reply
     leader.redis().call("XADD", "s", "1-1", "k", "v")
     assert stale.read() == [["s", [["1-1", ["k", "v"]]]]]
+
+
+def stale_replica(cluster):
+    def serve(*options):
+        node = cluster.new_node()
+        node.command = [cluster.sdb, "serve", f"{node.name}.sdb", "--listen", node.http, "--resp",
+                        node.resp, "--no-auth", *options]
+        assert node.start(), node.log()
+        return node
+
+    primary = serve()
+    writer = cluster_harness.Redis(primary.resp, None)
+    writer.call("XADD", "s", "1-1", "k", "v")
+    replica = serve("--replica-of", primary.url)
+    reader = cluster_harness.Redis(replica.resp, None)
+    wait_for(lambda: replica.request("GET", "/ready").status == 200, "the replica")
+    reader.send(("XREAD", "BLOCK", 0, "STREAMS", "s", "1-1"))
+    primary.process.send_signal(signal.SIGSTOP)
+    time.sleep(7)  # a replica is stale after 5 s
+    primary.process.send_signal(signal.SIGCONT)
+    writer.call("XADD", "s", "2-1", "k", "v")
+    assert reader.read() == [["s", [["2-1", ["k", "v"]]]]]
 
 
 def leaving_pop(cluster):

@@ -17,6 +17,7 @@ if [ "$(test_count 0 1)" = 1 ]; then
     python_check "a prompt request needs no confirmation, and a late one does" $script confirmations
     python_check "a path that drops large replies loses no message" $script large_replies
     python_check "a cut-off follower ends blocked commands, but no write" $script cut_off_follower
+    python_check "a stale read replica goes on waiting in XREAD" $script stale_replica
     python_check "a blocking pop does not run after its client has left" $script leaving_pop
     python_check "a stopped follower's waits take nothing" $script stopped_follower
     python_check "nor do those of a silent follower that answers no pings" $script old_follower
