@@ -132,7 +132,8 @@ sdb_status sdb__sql_scope_check_use(void *context, const struct sql_use *use)
     case SQL_USES_SOURCE: return check_scoped_name(scoped_sources, use->name);
     case SQL_USES_UNKNOWN:
         return FAIL(SDB_DENIED, "a scoped token cannot read %.100s, because the origin of its "
-                    "stored rows is not known", use->name);
+                    "stored rows is not known; refresh it, after any on-demand view that it reads",
+                    use->name);
     case SQL_USES_ARGUMENTS: return check_scoped_arguments(scope, use);
     case SQL_USES_KEYS:
         return sdb__scope_check(scope, (struct scope_need){SCOPE_KEYSPACE, scope_name(use->name),

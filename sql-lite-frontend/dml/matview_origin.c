@@ -29,23 +29,29 @@ sdb_status sdb__matview_fill_recorded(sdb_stmt *host, const struct matview_query
     return status;
 }
 
-static sdb_status run_for_uses(sdb_stmt *host, const struct table *view)
+static sdb_status judge_by_query(sdb_stmt *host, const struct table *view)
 {
+    const struct sql_use unknown = {SQL_USES_UNKNOWN, .name = view->name};
+    uint64_t stored = 0, computed = 0;
     struct use_recorder *recorder;
     struct matview_query query;
-    uint64_t checksum = 0;
 
     TRY(sdb__use_recorder_new(host->sql, &recorder));
-    const sdb_status status = sdb__matview_query(&host->arena, host->run.schema, view,
-                                                 &host->sql->guard, host->planner.next_source,
-                                                 &query);
+    sdb_status status = sdb__matview_query(&host->arena, host->run.schema, view, &host->sql->guard,
+                                           host->planner.next_source, &query);
     const bool has_indirect_use = recorder->has_indirect_use;
 
     sdb__use_recorder_free(recorder);
     if (status != SDB_OK || !has_indirect_use) return status;
-    return sdb__matview_encode_input(host, &query, (struct matview_encoder){
-                                         .take = sdb__matview_add_to_checksum,
-                                         .context = &checksum});
+    /* The recorder of an outer refresh accepts this, and so needs no run. */
+    ASIDE(status = sdb__use_check(host->sql, &unknown));
+    if (status == SDB_OK) return SDB_OK;
+    TRY(sdb__matview_checksum(&host->run, table_txn(&host->run, view), view->keyspace, &stored));
+    status = sdb__matview_encode_input(host, &query, (struct matview_encoder){
+                                           .take = sdb__matview_add_to_checksum,
+                                           .context = &computed});
+    if (status != SDB_OK && status != SDB_DENIED && !matview_is_row_error(status)) return status;
+    return status == SDB_OK && computed == stored ? SDB_OK : sdb__use_check(host->sql, &unknown);
 }
 
 static sdb_status check_unrecorded_origin(const struct run *run, const struct table *view)
@@ -53,11 +59,10 @@ static sdb_status check_unrecorded_origin(const struct run *run, const struct ta
     sdb_stmt *host;
 
     TRY(sdb__matview_open_host(run, run->schema, &host));
-    const sdb_status status = run_for_uses(host, view);
+    const sdb_status status = judge_by_query(host, view);
 
     nested_free(host);
-    if (!matview_is_row_error(status)) return status;
-    return sdb__use_check(run->sql, &(struct sql_use){SQL_USES_UNKNOWN, .name = view->name});
+    return status;
 }
 
 static sdb_status check_view_origin(const struct run *run, const struct table *view)

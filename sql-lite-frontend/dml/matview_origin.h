@@ -4,7 +4,8 @@
  *
  * Some uses are known only while a query runs, such as the keys that it scans. A refresh stores
  * them with the rows, and each read reports them. Rows from a dump or an earlier release have no
- * such record, so a guarded read runs the view's query instead, unless that has only plain tables.
+ * such record. If their query can have such uses, a guarded read runs it, and the origin counts as
+ * unknown unless that gives the stored rows. The reader may have changed the query's input.
  */
 #ifndef SDB_SQL_DML_MATVIEW_ORIGIN_H
 #define SDB_SQL_DML_MATVIEW_ORIGIN_H

@@ -36,6 +36,7 @@ struct sql_use {
     sdb_slice prefix;   /* that all the keys have */
     sdb_call *call;     /* that has the arguments */
     sdb_slice object;   /* if `call` is NULL: its first argument, with the second in `prefix` */
+    bool reads_only_arguments; /* a function or source that reports no use at run time */
 };
 
 struct use_guard {

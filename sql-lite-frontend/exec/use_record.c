@@ -99,7 +99,13 @@ sdb_status sdb__use_record_check(const sdb_sql *sql, const char *name, sdb_slice
         if (!take_use_field(&record, &bytes) || !decode_use(bytes, &use))
             return FAIL(SDB_CORRUPT, "the record of what %.100s has read is damaged", name);
         if (use.kind == SQL_USES_UNKNOWN) use.name = name;
-        TRY(sdb__use_check(sql, &use));
+        const sdb_status status = sdb__use_check(sql, &use);
+
+        /* The guard's message names the object, and that name may come from forbidden data. */
+        if (status == SDB_DENIED && use.kind != SQL_USES_UNKNOWN)
+            return FAIL(SDB_DENIED, "cannot read %.100s, because its last refresh used data that "
+                        "this connection may not use", name);
+        TRY(status);
     }
     return SDB_OK;
 }
@@ -114,55 +120,78 @@ static size_t shared_use_bytes(const struct buffer *a, const struct buffer *b)
     return size;
 }
 
-static bool use_sorts_before(const struct buffer *a, const struct buffer *b)
+/* Returns 0 if `recorded` is a prefix of `use`, and otherwise their order. */
+static int compare_recorded_use(const struct buffer *recorded, const struct buffer *use)
 {
-    const size_t size = shared_use_bytes(a, b);
+    const bool is_longer = recorded->size > use->size;
+    const int order = memcmp(recorded->data, use->data, is_longer ? use->size : recorded->size);
 
-    return size == a->size || (size < b->size && a->data[size] < b->data[size]);
+    return order ? order : is_longer;
+}
+
+/* Returns the size of the common prefix of two keys, or -1 if the uses differ in more than that. */
+static int shared_key_bytes(const struct buffer *a, const struct buffer *b)
+{
+    struct sql_use shared;
+
+    return decode_use((sdb_slice){a->data, shared_use_bytes(a, b)}, &shared)
+               ? (int)shared.prefix.size : -1;
 }
 
 static void drop_covered_uses(struct use_recorder *r, unsigned at)
 {
     struct buffer *use = &r->uses[at];
 
-    while (at + 1 < r->count && shared_use_bytes(use, use + 1) == use->size) {
+    while (at + 1 < r->count && compare_recorded_use(use, use + 1) == 0) {
         sdb__buffer_done(r->sql->allocator, use + 1);
         memmove(use + 1, use + 2, (--r->count - at - 1) * sizeof *use);
     }
 }
 
-static void merge_closest_uses(struct use_recorder *r)
+/* Shortens a recorded use to cover `use` too, if their keys are similar enough. */
+static bool widen_recorded_use(struct use_recorder *r, unsigned at, const struct buffer *use)
 {
-    size_t best_size = 0, best_key = 0;
-    unsigned best = 0;
-
-    for (unsigned i = 0; i + 1 < r->count; i++) {
-        const size_t size = shared_use_bytes(&r->uses[i], &r->uses[i + 1]);
-        struct sql_use shared;
-
-        if (!decode_use((sdb_slice){r->uses[i].data, size}, &shared)) continue;
-        if (best_size && shared.prefix.size <= best_key) continue;
-        best = i;
-        best_size = size;
-        best_key = shared.prefix.size;
-    }
-    if (best_size) r->uses[best].size = best_size;
-    else r->has_overflowed = true;
-    drop_covered_uses(r, best);
+    if (shared_key_bytes(&r->uses[at], use) < r->merge_bytes) return false;
+    r->uses[at].size = shared_use_bytes(&r->uses[at], use);
+    return true;
 }
 
-/* Takes the memory of `use`, unless a recorded one covers it. */
+/* Each call lowers `merge_bytes`, so there are few. */
+static void merge_closest_uses(struct use_recorder *r)
+{
+    int longest = -1;
+
+    for (unsigned i = 0; i + 1 < r->count; i++) {
+        const int size = shared_key_bytes(&r->uses[i], &r->uses[i + 1]);
+
+        if (size > longest) longest = size;
+    }
+    assert(longest < r->merge_bytes);
+    if (longest < 0) {
+        r->has_overflowed = true;
+        return;
+    }
+    r->merge_bytes = longest;
+    for (unsigned i = 0; i + 1 < r->count; i++)
+        if (widen_recorded_use(r, i, &r->uses[i + 1])) drop_covered_uses(r, i);
+}
+
+/* Takes the memory of `use` if it needs an entry of its own. */
 static void add_recorded_use(struct use_recorder *r, struct buffer *use)
 {
     unsigned at = 0;
 
+    if (r->last < r->count && compare_recorded_use(&r->uses[r->last], use) == 0) return;
     for (unsigned end = r->count; at < end;) {
-        const unsigned middle = (at + end) / 2;
+        r->last = (at + end) / 2;
+        const int order = compare_recorded_use(&r->uses[r->last], use);
 
-        if (use_sorts_before(&r->uses[middle], use)) at = middle + 1;
-        else end = middle;
+        if (order == 0) return;
+        if (order < 0) at = r->last + 1;
+        else end = r->last;
     }
-    if (at && shared_use_bytes(&r->uses[at - 1], use) == r->uses[at - 1].size) return;
+    if (at && widen_recorded_use(r, at - 1, use)) return;
+    if (at < r->count && widen_recorded_use(r, at, use)) return;
     assert(r->count <= USE_RECORD_MAX);
     memmove(&r->uses[at + 1], &r->uses[at], (r->count++ - at) * sizeof *use);
     r->uses[at] = *use;
@@ -176,16 +205,15 @@ static void add_recorded_use(struct use_recorder *r, struct buffer *use)
 static sdb_status record_use(void *context, const struct sql_use *use)
 {
     struct use_recorder *r = context;
-    struct buffer bytes = {0};
 
     if (r->outer_uses) TRY(r->outer_uses->check(r->outer_uses->context, use));
     (void)pthread_mutex_lock(&r->lock);
-    const sdb_status status = encode_use(r->sql->allocator, use, &bytes);
+    r->encoded.size = 0;
+    const sdb_status status = encode_use(r->sql->allocator, use, &r->encoded);
 
-    r->has_indirect_use |= use->kind != SQL_USES_TABLE || use->module;
+    r->has_indirect_use |= use->kind == SQL_USES_TABLE ? !!use->module : !use->reads_only_arguments;
     r->has_overflowed |= status == SDB_END;
-    if (status == SDB_OK && !r->has_overflowed) add_recorded_use(r, &bytes);
-    sdb__buffer_done(r->sql->allocator, &bytes);
+    if (status == SDB_OK && !r->has_overflowed) add_recorded_use(r, &r->encoded);
     (void)pthread_mutex_unlock(&r->lock);
     return status == SDB_END ? SDB_OK : status;
 }
@@ -210,6 +238,7 @@ sdb_status sdb__use_recorder_new(sdb_sql *sql, struct use_recorder **out)
 
     if (!r) return SDB_NOMEM;
     r->sql = sql;
+    r->merge_bytes = USE_TEXT_MAX + 1;
     r->guard = (struct use_guard){authorize_recorded, record_use, withhold_recorded, .context = r};
     r->outer = sql->guard;
     r->outer_uses = sdb__use_guard_active(sql);
@@ -235,6 +264,7 @@ void sdb__use_recorder_free(struct use_recorder *r)
 {
     if (r->sql->guard.context == &r->guard) r->sql->guard = r->outer;
     for (unsigned i = 0; i < r->count; i++) sdb__buffer_done(r->sql->allocator, &r->uses[i]);
+    sdb__buffer_done(r->sql->allocator, &r->encoded);
     (void)pthread_mutex_destroy(&r->lock);
     sdb__mem_free(r->sql->allocator, r);
 }

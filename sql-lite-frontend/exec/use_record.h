@@ -3,8 +3,8 @@
  * use_record.h: records what a query reports to the use guard, so that the guard of a later reader
  * of its stored results can judge the same uses. See docs/format/materialized-views.md.
  *
- * A record is bounded. When it is full, the two most similar keys are replaced by their common
- * prefix, so it may claim more than the query used, but never less.
+ * A record is bounded. When it is full, the most similar keys are replaced by their common prefix,
+ * as are later keys that are as similar. So it may claim more than the query used, but never less.
  */
 #ifndef SDB_SQL_EXEC_USE_RECORD_H
 #define SDB_SQL_EXEC_USE_RECORD_H
@@ -24,8 +24,11 @@ struct use_recorder {
     pthread_mutex_t lock;               /* guards the rest */
     struct buffer uses[USE_RECORD_MAX + 1]; /* sorted, and none is a prefix of another */
     unsigned count;
+    unsigned last;         /* where the last search ended, which the next one tries first */
+    int merge_bytes;       /* no two keys of one object have a common prefix of this size */
+    struct buffer encoded; /* the use that is being added */
     bool has_overflowed;
-    bool has_indirect_use; /* of anything but an ordinary table or view */
+    bool has_indirect_use; /* of something that may report more uses at run time */
 };
 
 /* Until sdb__use_recorder_free, records each use. The connection's own guard still decides. */

@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/exec/use_guard.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
@@ -27,10 +29,19 @@ static void report_use(const struct resolver *r, struct sql_use use, uint32_t at
     if (status != SDB_OK) sdb__parse_fail(r->p, status, at, "%s", sdb_errmsg());
 }
 
+/* Whether a table function computes its rows from its arguments. */
+static bool is_generator(const struct row_function *f)
+{
+    if (!f || f->own) return false;
+    if (f->which != ROW_FUNCTION_PLANNED) return !f->list || f->list == sdb__json_each;
+    return f == &sdb__range_function || f == &sdb__time_series_function;
+}
+
 static void report_source(const struct resolver *r, const struct source *source,
                           const struct table *table, bool writes)
 {
-    const struct sql_use other = {SQL_USES_SOURCE, source->name, .writes = writes};
+    const struct sql_use other = {SQL_USES_SOURCE, source->name, .writes = writes,
+                                  .reads_only_arguments = is_generator(source->function)};
 
     report_use(r, table ? sdb__use_of_table(table, writes) : other, source->at);
 }
@@ -68,5 +79,9 @@ void sdb__use_check_call(const struct resolver *r, const struct expr *call)
     if (!is_own && (!function->scalar || function->purity != IMPURE)) return;
     /* A write cannot avoid its table's definition, so there only a way to other data counts. */
     if (r->is_aside && (is_own || function->needs == NEEDS_NOTHING)) return;
-    report_use(r, (struct sql_use){SQL_USES_FUNCTION, .name = call->name}, call->at);
+    const bool reads_data =
+        is_own || function->scalar == sdb__builtin_scalar || function->needs == NEEDS_TABLES;
+
+    report_use(r, (struct sql_use){SQL_USES_FUNCTION, call->name,
+                                   .reads_only_arguments = !reads_data}, call->at);
 }

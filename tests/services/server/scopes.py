@@ -206,22 +206,70 @@ def stored_rows(admin):
         """FROM doc_aggregate('mine_docs', '[{"$lookup": {"from": "@_docs", "as": "x",
             "localField": "_id", "foreignField": "_id"}}]')""")
     tables = ("stored paths mine_words mine_text theirs_text mine_terms theirs_terms mine_view "
-              "theirs_view mine_copy theirs_copy")
+              "theirs_view mine_copy theirs_copy outer_view")
     user = admin.scoped(
         grants("read", "mine") + " read:collection:mine_docs read:keyspace:pre:mine/ "
         "read:bucket:pre:mine/ read:bucket:pre:also/ " +
         " ".join(f"read:table:{name}" for name in tables.split()))
 
-    def expect(status, query):
-        reply = user.request("POST", "/v1/sql", {"sql": "FROM stored"})
+    def expect(status, query, view="stored"):
+        reply = user.request("POST", "/v1/sql", {"sql": f"FROM {view}"})
         assert reply.status == status, (query, reply)
+        return reply.json().get("error")
+
+    def restore(query):
+        """Stores the rows as a dump does, with no record of their origin."""
+        admin.sql(f"CREATE MATERIALIZED VIEW dumped REFRESH ON DEMAND AS {query};"
+                  f"CREATE DEFERRED MATERIALIZED VIEW stored REFRESH ON DEMAND AS {query}")
+        columns = admin.sql("SELECT name FROM pragma_table_info('dumped')")
+        quoted = ", ".join('quote("{}")'.format(name.replace('"', '""')) for name, in columns)
+        rows = [f"({', '.join(row)})" for row in admin.sql(f"SELECT {quoted} FROM dumped")]
+        if rows:
+            admin.sql(f"REFRESH MATERIALIZED VIEW stored INSERT VALUES {', '.join(rows)}")
+        admin.sql("DROP VIEW dumped")
 
     for name, status in (("mine", 200), ("theirs", 403)):
         for query in (each.replace("@", name) for each in queries):
-            for kind in ("", "DEFERRED"):  # the rows of a dump have no record of their origin
-                admin.sql(f"CREATE {kind} MATERIALIZED VIEW stored REFRESH ON DEMAND AS {query}")
-                expect(status, (kind, query))
-                admin.sql("DROP VIEW stored")
+            admin.sql(f"CREATE MATERIALIZED VIEW stored REFRESH ON DEMAND AS {query}")
+            expect(status, query)
+            admin.sql("DROP VIEW stored")
+            restore(query)
+            expect(status, ("restored", query))
+            admin.sql("DROP VIEW stored")
+
+    # Without a record, a change of the input must not make forbidden rows readable.
+    admin.sql("SELECT object_put('pre', 'theirs/1', 'private')")
+    for status, query in (
+            (403, "SELECT object_get('pre', path) FROM paths"),
+            (403, "SELECT k.key FROM paths CROSS JOIN keyspace('pre') k"),
+            (200, "FROM paths"),
+            (200, "SELECT random() FROM paths, range(2), generate_series(1, 2), json_each('1')")):
+        admin.sql("INSERT INTO paths VALUES ('theirs/1')")
+        restore(query)
+        expect(status, query)
+        admin.sql("DELETE FROM paths;"
+                  "CREATE MATERIALIZED VIEW outer_view REFRESH ON DEMAND AS FROM stored")
+        for view in ("stored", "outer_view"):
+            message = expect(status, query, view)
+            assert status == 200 or "refresh it" in message, message
+        admin.sql("REFRESH MATERIALIZED VIEW stored")
+        expect(status, "the outer view still has the old rows", "outer_view")
+        admin.sql("REFRESH MATERIALIZED VIEW outer_view")
+        expect(200, query, "outer_view")
+        admin.sql("DROP VIEW outer_view; DROP VIEW stored")
+
+    # An outer refresh does not run the inner query, so it cannot know that the rows are allowed.
+    restore("FROM keyspace('mine')")
+    admin.sql("CREATE MATERIALIZED VIEW outer_view REFRESH ON DEMAND AS FROM stored")
+    assert "refresh it" in expect(403, "unknown origin", "outer_view")
+    admin.sql("DROP VIEW outer_view; DROP VIEW stored")
+
+    admin.sql("SELECT bucket_create('hidden'), object_put('theirs', 'name', 'hidden');"
+              "CREATE MATERIALIZED VIEW stored REFRESH ON DEMAND AS"
+              "  SELECT object_get(CAST(object_get('theirs', 'name') AS TEXT), 'x')")
+    message = expect(403, "a computed name")
+    assert "stored" in message and not re.search("hidden|theirs", message), message
+    admin.sql("DROP VIEW stored")
 
     admin.sql("CREATE MATERIALIZED VIEW stored REFRESH ON DEMAND AS"
               "  SELECT object_get('pre', path) FROM paths; INSERT INTO paths VALUES ('theirs/1')")

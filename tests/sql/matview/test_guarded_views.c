@@ -88,6 +88,50 @@ START_TEST(a_view_of_too_many_objects_has_no_known_origin)
 }
 END_TEST
 
+enum { LOOKUPS = 5000 };
+static char looked_up[LOOKUPS][16];
+static unsigned replayed_uses, covered_keys;
+
+static sdb_status count_covered(void *context, const struct sql_use *use)
+{
+    (void)context;
+    replayed_uses++;
+    ck_assert_int_eq(use->kind, SQL_USES_KEYS);
+    ck_assert_uint_ge(use->prefix.size, strlen("a/"));
+    for (unsigned i = 0; i < LOOKUPS; i++)
+        covered_keys += strncmp(looked_up[i], use->prefix.data, use->prefix.size) == 0;
+    return SDB_OK;
+}
+
+/* The keys are ascending in the first run, and scattered in the second. */
+START_TEST(a_full_record_covers_each_key_once)
+{
+    struct use_guard guard = {allow_access, count_covered, .withhold = keep_withheld};
+    struct use_recorder *recorder;
+    struct buffer record = {0};
+
+    replayed_uses = covered_keys = 0;
+    ck_assert_int_eq(sdb__use_recorder_new(sql, &recorder), SDB_OK);
+    for (unsigned i = 0; i < LOOKUPS; i++) {
+        (void)snprintf(looked_up[i], sizeof *looked_up, "%c/%u", "abc"[i % 3],
+                       _i ? i * 2654435761U : i);
+        const struct sql_use use = {SQL_USES_KEYS, "k",
+                                    .prefix = {looked_up[i], strlen(looked_up[i])}};
+
+        ck_assert_int_eq(sdb__use_check(sql, &use), SDB_OK);
+    }
+    ck_assert_int_eq(sdb__use_recorder_write(recorder, &record), SDB_OK);
+    sdb__use_recorder_free(recorder);
+    sdb__use_guard_install(sql, &guard);
+    ck_assert_int_eq(sdb__use_record_check(sql, "v", (sdb_slice){record.data, record.size}),
+                     SDB_OK);
+    ck_assert_uint_le(replayed_uses, USE_RECORD_MAX);
+    ck_assert_uint_eq(covered_keys, LOOKUPS);
+    sdb_sql_on_access(sql, NULL, NULL);
+    sdb__buffer_done(sql->allocator, &record);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("guarded views");
@@ -97,6 +141,7 @@ int main(void)
     tcase_add_checked_fixture(cases, open_memory, close_memory);
     tcase_add_test(cases, a_warning_of_a_hidden_view_is_withheld);
     tcase_add_test(cases, a_view_of_too_many_objects_has_no_known_origin);
+    tcase_add_loop_test(cases, a_full_record_covers_each_key_once, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
