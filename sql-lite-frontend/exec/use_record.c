@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/builtin.h"
 
@@ -13,14 +14,21 @@ enum { USE_TAG_BYTES = 2, USE_TEXT_MAX = 4096 };
 
 /* ---- the encoding ------------------------------------------------------------------------- */
 
+static uint8_t *put_use_field(uint8_t *at, sdb_slice field)
+{
+    assert(field.size <= UINT16_MAX);
+    at[0] = (uint8_t)(field.size >> 8);
+    at[1] = (uint8_t)field.size;
+    if (field.size) memcpy(at + 2, field.data, field.size);
+    return at + 2 + field.size;
+}
+
 static sdb_status append_use_field(const sdb_allocator *allocator, struct buffer *out,
                                    sdb_slice field)
 {
-    const uint8_t size[] = {(uint8_t)(field.size >> 8), (uint8_t)field.size};
-
-    assert(field.size <= UINT16_MAX);
-    TRY(sdb__buffer_append(allocator, out, size, sizeof size));
-    return field.size ? sdb__buffer_append(allocator, out, field.data, field.size) : SDB_OK;
+    TRY(sdb__buffer_reserve(allocator, out, out->size + 2 + field.size));
+    out->size = (size_t)(put_use_field(out->data + out->size, field) - out->data);
+    return SDB_OK;
 }
 
 static bool take_use_field(sdb_slice *rest, sdb_slice *out)
@@ -45,26 +53,32 @@ static sdb_slice recorded_argument(sdb_call *call, unsigned number)
     return status == SDB_OK ? bytes : (sdb_slice){0};
 }
 
-/* SDB_END: a name is too long to record. */
+/* Replaces the content of `out`, which ends with the key. SDB_END: a name is too long to record. */
 static sdb_status encode_use(const sdb_allocator *allocator, const struct sql_use *use,
-                             struct buffer *out)
+                             struct buffer *out, size_t *out_key_size)
 {
-    const uint8_t tag[USE_TAG_BYTES] = {
-        (uint8_t)use->kind,
-        (uint8_t)((use->writes ? USE_WRITES : 0) | (use->is_empty ? USE_IS_EMPTY : 0))};
     const sdb_slice texts[USE_TEXTS] = {
         {use->name, strlen(use->name) + 1},
         {use->module, use->module ? strlen(use->module) + 1 : 0},
         use->call ? recorded_argument(use->call, 0) : use->object};
-
-    TRY(sdb__buffer_append(allocator, out, tag, sizeof tag));
-    for (unsigned i = 0; i < USE_TEXTS; i++)
-        TRY(texts[i].size > USE_TEXT_MAX ? SDB_END : append_use_field(allocator, out, texts[i]));
     const sdb_slice key = use->call ? recorded_argument(use->call, 1) : use->prefix;
+    const size_t key_size = key.size < USE_TEXT_MAX ? key.size : USE_TEXT_MAX;
+    size_t size = USE_TAG_BYTES + key_size;
 
-    if (!key.size) return SDB_OK;
-    return sdb__buffer_append(allocator, out, key.data,
-                              key.size < USE_TEXT_MAX ? key.size : USE_TEXT_MAX);
+    for (unsigned i = 0; i < USE_TEXTS; i++) {
+        if (texts[i].size > USE_TEXT_MAX) return SDB_END;
+        size += 2 + texts[i].size;
+    }
+    TRY(sdb__buffer_reserve(allocator, out, size));
+    uint8_t *at = out->data;
+
+    *at++ = (uint8_t)use->kind;
+    *at++ = (uint8_t)((use->writes ? USE_WRITES : 0) | (use->is_empty ? USE_IS_EMPTY : 0));
+    for (unsigned i = 0; i < USE_TEXTS; i++) at = put_use_field(at, texts[i]);
+    if (key_size) memcpy(at, key.data, key_size);
+    out->size = size;
+    *out_key_size = key_size;
+    return SDB_OK;
 }
 
 static bool is_terminated_field(sdb_slice text)
@@ -177,18 +191,21 @@ static void merge_closest_uses(struct use_recorder *r)
 }
 
 /* Takes the memory of `use` if it needs an entry of its own. */
-static void add_recorded_use(struct use_recorder *r, struct buffer *use)
+static void add_recorded_use(struct use_recorder *r, struct buffer *use, size_t key_size)
 {
+    const size_t kept = (size_t)r->merge_bytes, ignored = key_size > kept ? key_size - kept : 0;
+    uint8_t *hint = &r->hints[sdb__digest(use->data, use->size - ignored, 0) % USE_HINTS];
     unsigned at = 0;
 
-    if (r->last < r->count && compare_recorded_use(&r->uses[r->last], use) == 0) return;
+    if (*hint < r->count && compare_recorded_use(&r->uses[*hint], use) == 0) return;
     for (unsigned end = r->count; at < end;) {
-        r->last = (at + end) / 2;
-        const int order = compare_recorded_use(&r->uses[r->last], use);
+        const unsigned middle = (at + end) / 2;
+        const int order = compare_recorded_use(&r->uses[middle], use);
 
+        *hint = (uint8_t)middle;
         if (order == 0) return;
-        if (order < 0) at = r->last + 1;
-        else end = r->last;
+        if (order < 0) at = middle + 1;
+        else end = middle;
     }
     if (at && widen_recorded_use(r, at - 1, use)) return;
     if (at < r->count && widen_recorded_use(r, at, use)) return;
@@ -205,15 +222,15 @@ static void add_recorded_use(struct use_recorder *r, struct buffer *use)
 static sdb_status record_use(void *context, const struct sql_use *use)
 {
     struct use_recorder *r = context;
+    size_t key_size = 0;
 
     if (r->outer_uses) TRY(r->outer_uses->check(r->outer_uses->context, use));
     (void)pthread_mutex_lock(&r->lock);
-    r->encoded.size = 0;
-    const sdb_status status = encode_use(r->sql->allocator, use, &r->encoded);
+    const sdb_status status = encode_use(r->sql->allocator, use, &r->encoded, &key_size);
 
     r->has_indirect_use |= use->kind == SQL_USES_TABLE ? !!use->module : !use->reads_only_arguments;
     r->has_overflowed |= status == SDB_END;
-    if (status == SDB_OK && !r->has_overflowed) add_recorded_use(r, &r->encoded);
+    if (status == SDB_OK && !r->has_overflowed) add_recorded_use(r, &r->encoded, key_size);
     (void)pthread_mutex_unlock(&r->lock);
     return status == SDB_END ? SDB_OK : status;
 }

@@ -14,7 +14,7 @@
 #include "sql-lite-frontend/exec/use_guard.h"
 #include "sql-lite-frontend/schema/connection.h"
 
-enum { USE_RECORD_MAX = 256 };
+enum { USE_RECORD_MAX = 256, USE_HINTS = 4096 };
 
 struct use_recorder {
     sdb_sql *sql;
@@ -24,9 +24,9 @@ struct use_recorder {
     pthread_mutex_t lock;               /* guards the rest */
     struct buffer uses[USE_RECORD_MAX + 1]; /* sorted, and none is a prefix of another */
     unsigned count;
-    unsigned last;         /* where the last search ended, which the next one tries first */
     int merge_bytes;       /* no two keys of one object have a common prefix of this size */
     struct buffer encoded; /* the use that is being added */
+    uint8_t hints[USE_HINTS]; /* the entry to try first, by the hash of a use up to `merge_bytes` */
     bool has_overflowed;
     bool has_indirect_use; /* of something that may report more uses at run time */
 };
