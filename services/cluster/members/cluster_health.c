@@ -104,7 +104,8 @@ static enum problem find_problem(struct cluster *cluster, const char **out_messa
     }
     *out_message = cause;
     if (!cause) return PROBLEM_NONE;
-    return cluster->forwarder.path.met_expiry ? PROBLEM_CERTIFICATE_EXPIRED : PROBLEM_CANNOT_FORWARD;
+    if (cluster->forwarder.path.met_expiry) return PROBLEM_CERTIFICATE_EXPIRED;
+    return PROBLEM_CANNOT_FORWARD;
 }
 
 unsigned sdb__cluster_problem(void *cluster)
