@@ -270,6 +270,7 @@ struct take_request {
     bool is_too_large;          /* its last run was undone for that */
     struct list_link link;      /* in router.takes, in the order of their commits */
     struct take_request *older; /* it gives back after this one has ended */
+    struct net_task give_back_task;
     void (*next_step)(struct take_request *take); /* after the pending confirmation */
 };
 
@@ -353,20 +354,26 @@ static struct take_request *find_newer_take(const struct take_request *take)
 }
 
 /* Takes are undone newest first, because a group's offset can only step back over its last one. */
+static void start_give_back(void *context)
+{
+    struct take_request *take = context, *newer = find_newer_take(take);
+
+    take->batched.write =
+        (struct server_write){.run = run_give_back, .done = after_give_back, .context = take};
+    assert(!newer || !newer->older);
+    if (newer) newer->older = take;
+    else submit_take(take);
+}
+
+/* A give-back starts in a task, when the later takes of the same commit are listed too. */
 static void deliver_or_give_back(struct take_request *take)
 {
-    struct take_request *newer;
-
     if (!has_client_left(take)) {
         finish_take(take, SDB_OK);
         return;
     }
-    take->batched.write =
-        (struct server_write){.run = run_give_back, .done = after_give_back, .context = take};
-    newer = find_newer_take(take);
-    assert(!newer || !newer->older);
-    if (newer) newer->older = take;
-    else submit_take(take);
+    take->give_back_task = (struct net_task){.run = start_give_back, .context = take};
+    sdb__loop_defer(take->batched.request->server->loop, &take->give_back_task);
 }
 
 static void after_confirmation(struct http_request *http, enum http_event event)

@@ -161,8 +161,8 @@ sdb_status sdb__mq_reserve_id(sdb_keyspace *keyspace, uint64_t id);
 sdb_status sdb__mq_receive(struct mq *mq, size_t max, uint64_t visibility_ms, sdb_mq_batch *batch);
 /*
  * An mq_fn that undoes a committed receive whose messages nobody has seen. `undo` is an sdb_slice
- * of what that receive has added to mq.undo. SDB_CONSTRAINT: one of them has since been
- * delivered again or removed, or if the queue has been purged or dropped.
+ * of what that receive has added to mq.undo. SDB_CONSTRAINT: the queue is at_most_once, and has
+ * been purged or dropped since.
  */
 sdb_status sdb__mq_give_back(struct mq *mq, void *undo);
 

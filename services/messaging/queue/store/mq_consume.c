@@ -135,7 +135,10 @@ static sdb_status restore_removed(struct mq *mq, const struct undo_item *item)
     return sdb__mq_store(mq, &item->record);
 }
 
-/* Nobody has the receipt, so a dead letter of this delivery is one whose lease has ended. */
+/*
+ * Nobody has the receipt, so a dead letter of this delivery is one whose lease has ended. A message
+ * that was deleted or has been delivered again needs nothing.
+ */
 static sdb_status restore_leased(struct mq *mq, struct mq_record *before)
 {
     struct mq_record now = {0};
@@ -144,8 +147,7 @@ static sdb_status restore_leased(struct mq *mq, struct mq_record *before)
     if (status < SDB_OK) return status;
     if (status != SDB_OK || now.deliveries != before->deliveries ||
         (now.state != SDB_MQ_LEASED && now.state != SDB_MQ_DEAD))
-        return FAIL(SDB_CONSTRAINT, "message %" PRIu64 " has been removed or queued again",
-                    before->id);
+        return SDB_OK;
     before->body = now.body;
     TRY(sdb__mq_unlink(mq, &now));
     return sdb__mq_store(mq, before);

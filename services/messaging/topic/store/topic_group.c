@@ -310,10 +310,14 @@ sdb_status sdb__topic_note_take(sdb_db *db, sdb_txn *txn, const char *topic, con
 static sdb_status undo_take(struct topic_group *group, const struct group_change *change)
 {
     const struct topic_take *take = change->take;
+    struct topic_entry next = {0};
     uint64_t offset;
 
     TRY(read_offset(group, take->partition, &offset));
-    if (group->epoch == take->epoch && offset == take->last + 1)
+    /* In a compacted topic, the give-back of a later take can end beyond a gap. */
+    if (offset > take->last + 1)
+        TRY(topic_errors_only(sdb__topic_peek(&group->log, take->last + 1, false, &next)));
+    if (group->epoch == take->epoch && (offset == take->last + 1 || next.offset == offset))
         return sdb__topic_group_set_offset(group, take->first);
     return FAIL(SDB_CONSTRAINT,
                 "group %s has %s since it took offsets %llu to %llu of partition %u",

@@ -225,6 +225,45 @@ def two_lost_polls(cluster):
     assert values_of(leader.call("POST", POLL, {"auto_commit": True})) == ["n0", "n1"]
 
 
+def polls_of_one_commit(cluster):
+    """Two polls gather behind a held commit, and leave during their own. Offset 1 is compacted."""
+    leader, _ = prepare(cluster)
+    leader.call("PUT", "/v1/topics/t", {"compact_after_ms": 1})
+    for key, value in (("a", "n0"), ("b", "old"), ("b", "n1"), ("c", "n2")):
+        leader.call("POST", "/v1/topics/t/messages", {"messages": [{"key": key, "value": value}]})
+        time.sleep(0.05)
+    wait_for(lambda: "old" not in values_of(leader.call("GET", "/v1/topics/t/messages")), "a gap")
+    with contextlib.ExitStack() as first:
+        wait_for_first = first.enter_context(held_commit(cluster))
+        other = leader.send("POST", "/v1/queues/jobs/messages", {"body": "other"})
+        wait_for_first()
+        polls = [leader.send("POST", POLL, {**LONG, "auto_commit": True, "limit": 1})
+                 for _ in range(2)]
+        time.sleep(0.1)
+        with held_commit(cluster) as wait_for_polls:
+            first.close()
+            receive(other)
+            wait_for_polls()
+            for poll in polls:
+                poll.sock.shutdown(socket.SHUT_WR)
+            leader.call("GET", "/health")
+    assert [values_of(receive(poll).json()) for poll in polls] == [[], []]
+    assert values_of(leader.call("POST", POLL, {"auto_commit": True})) == ["n0", "n1", "n2"]
+
+
+def deleted_message(cluster):
+    leader, _ = prepare(cluster)
+    ids = [leader.call("POST", "/v1/queues/jobs/messages", {"body": body})["id"] for body in "ab"]
+    with held_commit(cluster) as wait_for_commit:
+        client = leader.send("POST", JOBS, {**LONG, "max": 2})
+        wait_for_commit()
+        client.sock.shutdown(socket.SHUT_WR)
+        deletion = leader.send("DELETE", f"/v1/queues/jobs/messages/{ids[0]}")
+        leader.call("GET", "/health")
+    assert receive(deletion).status == 204 and not values_of(receive(client).json())
+    assert values_of(leader.call("POST", JOBS, {"max": 2})) == ["b"]
+
+
 def confirmations(cluster):
     leader, follower = prepare(cluster)
     client, asked, delayed = follower.redis(), [], []

@@ -14,6 +14,8 @@ python_check "what a client took as it left is given back" $script leaving_clien
 python_check "a give-back undoes no poll, seek, purge or drop" $script overtaken_takes
 if [ "$(test_count 0 1)" = 1 ]; then
     python_check "two lost polls of a group are both given back" $script two_lost_polls
+    python_check "also those of one commit, across a gap in the offsets" $script polls_of_one_commit
+    python_check "a deleted message does not keep the others from returning" $script deleted_message
     python_check "a prompt request needs no confirmation, and a late one does" $script confirmations
     python_check "a path that drops large replies loses no message" $script large_replies
     python_check "a cut-off follower ends blocked commands, but no write" $script cut_off_follower
