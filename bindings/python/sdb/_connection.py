@@ -21,6 +21,7 @@ from ._retries import Retries
 from ._snapshot import Snapshot, SnapshotInfo
 from ._tasks import Block, synchronous
 from ._topic import Topic
+from ._turns import Turns
 from ._values import Duration, check_range, milliseconds, setting_ms
 from ._writers import Writers
 
@@ -102,6 +103,7 @@ class Connection(_native.Connection):
 
     def _init_state(self) -> None:
         self._scopes: list[_tasks.Scope] = []
+        self._turns = Turns()
         self._rolled_back: weakref.WeakSet[_tasks.Membership] = weakref.WeakSet()
         self._variable_frames: dict[str, weakref.ref[_native.Cursor]] = {}
 
@@ -261,7 +263,7 @@ class Connection(_native.Connection):
 
     def _scope(self) -> _tasks.Scope | None:
         """Return the caller's innermost `with db:`."""
-        return next((scope for scope in self._scopes[::-1] if scope.covers_caller()), None)
+        return _tasks.scope_of_caller(self._scopes)
 
     def _commit_scope(self) -> _tasks.Scope | None:
         """If `with db:` alone controls the caller's transaction, commit, and return the scope."""
@@ -352,7 +354,7 @@ class Connection(_native.Connection):
 
     @contextmanager
     def _transaction(self: C, serializable: bool, immediate: bool) -> Iterator[C]:
-        with self._hold():
+        with self._turns.take(self):
             self._check_control()
             self._join()
             # Within `with db:`, an open transaction has the write lock, so any option holds.

@@ -11,6 +11,7 @@ from contextvars import Context, ContextVar
 from functools import partial, wraps
 from typing import Any, Generic, ParamSpec, TypeVar
 
+from ._callers import acts_for, is_calling, is_suspended, pooled_generator
 from ._errors import ProgrammingError
 
 T = TypeVar("T")
@@ -78,6 +79,10 @@ class Owner:
     def includes_caller(self) -> bool:
         return current_task() is self.task or self.membership in _memberships.get()
 
+    def is_own_task_or_thread(self) -> bool:
+        task = current_task()
+        return task is None or acts_for(task, self.task)
+
     def leave(self) -> bool:
         """End the caller's membership. Return False if the owner can still pass its own on."""
         _memberships.set(tuple(m for m in _memberships.get() if m is not self.membership))
@@ -116,25 +121,39 @@ class Owner:
 
     def check_control(self) -> None:
         """Refuse any other task that would end the transaction or nest one in it."""
-        if current_task() not in (None, self.task) and not self.task.done():
+        if not self.is_own_task_or_thread() and not self.task.done():
             raise ProgrammingError(
                 "only the task that began a transaction can end it, or nest another in it"
             )
 
 
 class Scope:
-    """An open `with db:`. It covers its task, or its thread if it is outside any task."""
+    """An open `with db:`. It covers its task, or else its pooled generator, or else its thread."""
 
     def __init__(self) -> None:
         task = current_task()
         self.owner = Owner(task) if task else None
         self.has_waited = False  # for a message, which makes the block a worker loop
+        self.generator = None if task else pooled_generator()
         self._thread = threading.get_ident()
 
     def covers_caller(self) -> bool:
-        if not self.owner:
-            return self._thread == threading.get_ident()
-        return current_task() in (None, self.owner.task) and self.owner.includes_caller()
+        if self.owner:
+            return self.owner.is_own_task_or_thread() and self.owner.includes_caller()
+        if self.generator:
+            return is_calling(self.generator)
+        return self._thread == threading.get_ident()
+
+
+def scope_of_caller(scopes: list[Scope]) -> Scope | None:
+    """Return the caller's innermost scope, or else one that a generator has left to any thread."""
+    yielded = None
+    for scope in scopes[::-1]:
+        if scope.covers_caller():
+            return scope
+        if not yielded and scope.generator and is_suspended(scope.generator):
+            yielded = scope
+    return yielded
 
 
 def is_async(function: object) -> bool:

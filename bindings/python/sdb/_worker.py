@@ -3,11 +3,13 @@
 
 import asyncio
 import os
+import sys
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import AbstractContextManager, asynccontextmanager, contextmanager
+from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, nullcontext
 from typing import Any, TypeVar
 
 from . import _warnings
+from ._callers import acts_for
 from ._connection import Connection
 from ._errors import OperationalError, ProgrammingError
 from ._jobs import Job, Outbox, outbox_of
@@ -30,6 +32,14 @@ def _close_or_stay_open(job: Job) -> None:
     except (OperationalError, MemoryError):  # commits without a log could not be saved
         job.is_last = False
         raise
+
+
+def _anyio_shield() -> AbstractContextManager[object]:
+    """AnyIO cancels a task again in every turn of the loop, unless one of its scopes shields it."""
+    anyio = sys.modules.get("anyio")
+    shield: AbstractContextManager[object]
+    shield = anyio.CancelScope(shield=True) if anyio else nullcontext()
+    return shield
 
 
 class Worker:
@@ -106,7 +116,11 @@ class Worker:
         error: BaseException | None = None
         while not job.is_done:
             try:
-                await job.future
+                if error:
+                    with _anyio_shield():
+                        await job.future
+                else:
+                    await job.future
             except asyncio.CancelledError as cancellation:
                 if not self._scheduler.cancel(job):
                     raise
@@ -165,7 +179,7 @@ class Worker:
         """Return whether a new block would be a savepoint. That of a child task is separate."""
         place = self._open_place()
         task = place.open_scope().task if place else None
-        return task is not None and (task is asyncio.current_task() or task.done())
+        return task is not None and (acts_for(asyncio.current_task(), task) or task.done())
 
     @contextmanager
     def outside(self) -> Iterator[None]:

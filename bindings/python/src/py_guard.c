@@ -45,14 +45,34 @@ static bool await_slice(futex *handoff, uint64_t until_ns)
     return true;
 }
 
+/* Whether the caller does the work of the blocks that have reserved it, or -1. See _turns.py. */
+static int may_take_turn(Connection *c)
+{
+    const unsigned long holder = c->holder, txn_serial = c->txn_serial;
+    const unsigned reservations = c->reservations;
+    PyObject *turns = PyObject_GetAttrString((PyObject *)c, "_turns");
+    PyObject *result =
+        turns ? PyObject_CallMethod(turns, "admit_caller", "OI", c, reservations) : NULL;
+    const int is_admitted = result ? result == Py_True : -1;
+
+    Py_XDECREF(turns);
+    Py_XDECREF(result);
+    if (is_admitted <= 0) return is_admitted;
+    /* Other threads may have run meanwhile. */
+    return !c->depth && c->reservations == reservations && c->holder == holder &&
+           c->txn_serial == txn_serial;
+}
+
 /* Waits for another thread's call without limit, but for its transaction only up to the timeout. */
 static bool await_handoff(Connection *c)
 {
     for (int64_t waited_ms = 0; PyErr_CheckSignals() == 0;) {
         const uint64_t until_ns = sdb__clock_now_ns() + WAIT_SLICE_MS * UINT64_C(1000000);
+        const int takes_turn = !c->depth && c->reservations ? may_take_turn(c) : 0;
         bool has_lock;
 
-        if (!c->depth && !c->reservations) {
+        if (takes_turn < 0) break;
+        if (takes_turn || (!c->depth && !c->reservations)) {
             c->depth = 1;
             return true;
         }
