@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import os
 import random
+import re
 import socket
 import subprocess
 import sys
@@ -37,11 +38,12 @@ def upload_size(number):
     return 70_000 + number * 7919 % 400_000
 
 
-class ServerTest(DatabaseTest):
+class ServerCase(DatabaseTest):
     snapshot_reads = False
+    expected_errors = ()  # parts of the last lines of the tracebacks that the server may log
 
     @contextlib.contextmanager
-    def server(self, module):
+    def server(self, application):
         log = self.enterContext(open(self.path + ".out", "w+"))
         with socket.create_server(("127.0.0.1", 0)) as listener:
             listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -50,7 +52,7 @@ class ServerTest(DatabaseTest):
                 [sys.executable, "-B", "-m", "gunicorn", "--preload", f"--workers={WORKERS}",
                  "--worker-class=uvicorn.workers.UvicornWorker", "--keep-alive=300", "--timeout=0",
                  "--pythonpath", os.path.dirname(os.path.abspath(__file__)),
-                 f"--bind=fd://{listener.fileno()}", f"{module}:app"],
+                 f"--bind=fd://{listener.fileno()}", application],
                 cwd=self.folder, pass_fds=[listener.fileno()], stderr=log,
                 env={**os.environ, "SNAPSHOT_READS": str(self.snapshot_reads)})
             listener.close()
@@ -61,8 +63,16 @@ class ServerTest(DatabaseTest):
                 process.wait()
                 log.seek(0)
                 output = log.read()
-                self.assertFalse(process.returncode or "Traceback" in output, output)
+                errors = re.findall(r"Traceback.*\n(?: .*\n)*(.*)", output)
+                unexpected = [error for error in errors
+                              if not any(part in error for part in self.expected_errors)]
+                self.assertFalse(process.returncode or unexpected, output)
 
+    def client(self):
+        return contextlib.closing(http.client.HTTPConnection(*self.address, timeout=200))
+
+
+class ServerTest(ServerCase):
     def request(self, client, kind, number):
         path, status = KINDS[kind]
         body = bytes(upload_size(number)) if "upload" in kind else b""
@@ -78,9 +88,6 @@ class ServerTest(DatabaseTest):
         if kind == "total":
             self.assertEqual(text, b"0")
 
-    def client(self):
-        return contextlib.closing(http.client.HTTPConnection(*self.address, timeout=200))
-
     def run_client(self, index):
         kinds = random.Random(f"{SEED} {index}").choices(list(KINDS), k=REQUESTS)
         with self.client() as client:
@@ -95,7 +102,7 @@ class ServerTest(DatabaseTest):
         self.db.executescript(SCHEMA)
         self.db.queue("mail")
         self.db.close()
-        with self.server(module):
+        with self.server(f"{module}:app"):
             processes = 0
             while processes < WORKERS:
                 with self.client() as client, contextlib.closing(self.connect()) as self.db:
