@@ -38,6 +38,12 @@ declare class Connection {
     options?: { mode?: 'immediate' | 'deferred' } & Signal): Promise<Awaited<T>>;
   /** Calls `body` now, as a task that is independent of the caller's transactionAsync(). */
   outsideTransaction<T>(body: () => T): T;
+  /**
+   * Returns a middleware for Express that runs a request in transactionAsync(). It commits before a
+   * reply below 400, and otherwise rolls back. By default `when` omits GET, HEAD and OPTIONS.
+   */
+  middleware<Request = import('node:http').IncomingMessage>(
+    options?: { when?: (request: Request) => boolean }): Database.Middleware<Request>;
 
   function(name: string, fn: (...args: any[]) => unknown): this;
   function(name: string, options: Database.RegistrationOptions, fn: (...args: any[]) => unknown):
@@ -159,6 +165,14 @@ declare namespace Database {
   interface AsyncTransaction {
     /** Returns a function that calls `listener` in this transaction, from any task. */
     bind<F extends (...args: any[]) => unknown>(listener: F): F;
+  }
+
+  interface Middleware<Request> {
+    (request: Request, response: import('node:http').ServerResponse,
+      next: (error?: unknown) => void): void;
+    /** An error handler that makes the request roll back, whatever the status of its reply. */
+    rollBackOnError(error: unknown, request: Request, response: import('node:http').ServerResponse,
+      next: (error?: unknown) => void): void;
   }
 
   interface PragmaOptions {

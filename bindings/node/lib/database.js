@@ -15,6 +15,7 @@ const { encodeCypher, readCypherResult } = require('./cypher');
 const { effectsOf } = require('./effects');
 const { defineAggregate, defineScalar } = require('./functions');
 const { Keyspace, keyspaceNames } = require('./keyspace');
+const { middleware } = require('./middleware');
 const { Op } = require('./native');
 const { Queue } = require('./queue');
 const { Access } = require('./scheduler');
@@ -209,6 +210,12 @@ class Database {
   /** @param {unknown} body */
   outsideTransaction(body) {
     return outsideTransaction(this[CONNECTION], body);
+  }
+
+  /** @param {unknown} [options] */
+  middleware(options) {
+    this[CONNECTION].checkOpen();
+    return middleware(this, options);
   }
 
   /** @param {unknown} name @param {unknown} options @param {unknown} [fn] */

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+// Keeps the reply of an HTTP handler from its client, until it is released or replaced by an error.
+//
+// The methods of the response stay wrapped, because later middleware may have wrapped them again.
+'use strict';
+
+const { STATUS_CODES } = require('node:http');
+
+/** @import { ServerResponse } from 'node:http' */
+
+const SENDING = ['writeHead', 'flushHeaders', 'write', 'end'];
+const CHANGING_HEADERS = ['setHeader', 'appendHeader', 'removeHeader'];
+
+const headersSent = () => Object.assign(
+  new Error('Cannot change headers after they are sent to the client'),
+  { code: 'ERR_HTTP_HEADERS_SENT' });
+
+class HeldReply {
+  #response;
+  /** @type {'passing' | 'awaited' | 'held' | 'discarded'} */
+  #state = 'passing';
+  /** @type {{name: string, call: () => unknown}[]} */
+  #calls = [];
+  /** @type {Record<string, Function>} The methods as they were. */
+  #methods = {};
+  /** Those of earlier middleware, which an error reply keeps. */
+  #headers;
+  #status = 0;
+
+  /** @param {ServerResponse} response */
+  constructor(response) {
+    this.#response = response;
+    this.#headers = structuredClone(response.getHeaders());
+  }
+
+  /** Resolves to the status, when the handler starts to reply. @returns {Promise<number>} */
+  hold() {
+    const response = /** @type {any} */ (this.#response);
+    this.#state = 'awaited';
+    return new Promise(resolve => {
+      for (const name of [...SENDING, ...CHANGING_HEADERS].filter(name => response[name])) {
+        const method = this.#methods[name] = response[name];
+        response[name] = (/** @type {unknown[]} */ ...args) => {
+          const call = () => method.apply(response, args);
+          if (this.#state === 'passing') return call();
+          if (CHANGING_HEADERS.includes(name)) {
+            if (this.#state === 'held') throw headersSent();
+            return this.#state === 'awaited' ? call() : response;
+          }
+          if (this.#state === 'awaited') {
+            resolve(this.#start(name === 'writeHead' ? Number(args[0]) : response.statusCode));
+          } else if (name === 'writeHead') {
+            return response; // a wrapper asks again, because Node.js has not stored the head
+          }
+          if (this.#state === 'held') this.#calls.push({ name, call });
+          return name === 'write' ? false : response;
+        };
+      }
+    });
+  }
+
+  /** @param {number} status */
+  #start(status) {
+    this.#state = 'held';
+    this.#status = this.#response.statusCode = status;
+    Object.defineProperty(this.#response, 'headersSent', { value: true, configurable: true });
+    return status;
+  }
+
+  #takeCalls() {
+    Reflect.deleteProperty(this.#response, 'headersSent');
+    this.#state = 'passing';
+    return this.#calls.splice(0);
+  }
+
+  /** Sends what the handler has written so far. @param {(error: unknown) => void} onError */
+  release(onError) {
+    const response = this.#response, calls = this.#takeCalls();
+    if (!calls.length) return;
+    response.statusCode = this.#status;
+    try {
+      for (const { call } of calls) call();
+    } catch (error) {
+      return onError(error);
+    }
+    const hasRefusedWrite = calls.some(({ name }) => name === 'write');
+    if (hasRefusedWrite && !response.writableEnded && !response.writableNeedDrain) {
+      response.emit('drain');
+    }
+  }
+
+  /** Drops the handler's reply. @param {any} error @param {(error: unknown) => void} onError */
+  replace(error, onError) {
+    const response = this.#response, calls = this.#takeCalls();
+    for (const name of response.getHeaderNames()) response.removeHeader(name);
+    for (const [name, value] of Object.entries(this.#headers)) {
+      if (value !== undefined) response.setHeader(name, value);
+    }
+    response.statusCode = error.status ?? 500;
+    response.statusMessage = '';
+    if (!calls.length || calls.some(({ name }) => name === 'end')) return onError(error);
+    // The handler is still writing, and its chunks would mix with those of an error handler.
+    this.#methods.writeHead.call(response, response.statusCode,
+      { ...error.headers, 'Content-Type': 'text/plain' });
+    this.#methods.end.call(response, STATUS_CODES[response.statusCode]);
+    this.#state = 'discarded';
+    process.emitWarning(`a streamed reply was replaced by an error: ${error.message}`,
+      { code: 'SDB_COMMIT_FAILED' });
+  }
+}
+
+module.exports = { HeldReply };

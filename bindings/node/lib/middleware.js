@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+// A middleware for Express that runs the rest of a request in transactionAsync(), and holds the
+// reply back until that has ended. It uses only node:http's interface and `next`.
+'use strict';
+
+const check = require('./check');
+const { SqliteError } = require('./errors');
+const { HeldReply } = require('./held-reply');
+
+/** @import { IncomingMessage, ServerResponse } from 'node:http' */
+/** @typedef {(error?: unknown) => void} Next */
+/** @typedef {import('./database').Database} Database */
+
+const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS'];
+const ROLL_BACK = Symbol('the request has failed');
+
+/** @param {IncomingMessage} request */
+const mayWrite = request => !SAFE_METHODS.includes(request.method ?? '');
+
+/** Express reads `status` and `headers` of an error. @param {unknown} error */
+function withStatus(error) {
+  const isBusy = error instanceof SqliteError && error.code.startsWith('SQLITE_BUSY');
+  return isBusy ? Object.assign(error, { status: 503, headers: { 'Retry-After': '1' } }) : error;
+}
+
+/** The requests that have a transaction. @type {WeakMap<Database, WeakMap<object, Exchange>>} */
+const exchanges = new WeakMap();
+
+class Exchange {
+  hasFailed = false;
+
+  /** @param {Database} db @param {ServerResponse} response @param {Next} next */
+  async run(db, response, next) {
+    const disconnection = new AbortController(), abort = () => disconnection.abort();
+    const reply = new HeldReply(response);
+    response.once('close', abort);
+    try {
+      await db.transactionAsync(async () => {
+        const status = reply.hold();
+        next();
+        const isError = await status >= 400;
+        response.off('close', abort);
+        if (isError || this.hasFailed) throw ROLL_BACK;
+      }, { signal: disconnection.signal });
+    } catch (error) {
+      if (error !== ROLL_BACK && !disconnection.signal.aborted) {
+        return reply.replace(withStatus(error), next);
+      }
+    } finally {
+      response.off('close', abort);
+    }
+    reply.release(next);
+  }
+}
+
+/** @param {Database} db @param {unknown} options */
+function middleware(db, options) {
+  const given = check.options(options, ['when']);
+  const when = check.synchronous(given.when ?? mayWrite, 'the option "when"');
+  const open = exchanges.get(db) ?? new WeakMap();
+  exchanges.set(db, open);
+
+  /** @param {IncomingMessage} request @param {ServerResponse} response @param {Next} next */
+  function transaction(request, response, next) {
+    if (open.has(response) || !when(request)) return next();
+    if (response.headersSent) return next(new TypeError('the reply precedes its transaction'));
+    if (response.destroyed || request.socket.destroyed) return;
+    const exchange = new Exchange();
+    open.set(response, exchange);
+    // A request can inherit the context of an earlier one on its socket.
+    db.outsideTransaction(() => exchange.run(db, response, next).catch(next));
+  }
+
+  /**
+   * @param {unknown} error @param {IncomingMessage} request @param {ServerResponse} response
+   * @param {Next} next
+   */
+  transaction.rollBackOnError = (error, request, response, next) => {
+    const exchange = open.get(response);
+    if (exchange) exchange.hasFailed = true;
+    next(error);
+  };
+  return transaction;
+}
+
+module.exports = { middleware };
