@@ -408,7 +408,7 @@ check-stack: all
 STEPS = tests suites mutants fuzz asan tsan $(if $(AREA),$(area_checks:check-%=%),sim writes \
   standard answers stack instructions clang site distcheck upgrade release release-packages \
   $(PACKAGE_STEPS))
-PACKAGE_STEPS = install-tarball install-deb install-clone install-node python-full \
+PACKAGE_STEPS = install-tarball install-deb install-clone install-node node-full python-full \
   install-python install-prebuilt manylinux sql-only-full musl posix aarch64 macos \
   amalgamation drivers wasm
 check-all: valid-area

@@ -120,6 +120,7 @@ run_step()
     sim-seeds) count_tap run_make sim-seeds ;;
     node | install-node | install-prebuilt | release-packages) count_tap run_make "check-$1" ;;
     python | install-python) count_tap run_make "check-$1" ;;
+    node-full) count_tap run_make check-node SDB_TEST_FULL=1 ;;
     python-full) count_tap run_make check-python SDB_TEST_FULL=1 ;;
     sql-only-full) count_tap run_make check-sql-only SDB_TEST_FULL=1 ;;
     clang) count_one run_make check-clang ;;

@@ -16,6 +16,11 @@ quietly()
 }
 
 must "Express and the linters are installed" sh "$source/install-tools.sh" "$build" tools
+must "Drizzle is installed" sh "$source/install-tools.sh" "$build" drizzle
+if [ "${SDB_TEST_FULL:-}" = 1 ]; then
+    must "drizzle-kit is installed" sh "$source/install-tools.sh" "$build" drizzle-kit
+    export DRIZZLE_KIT_MODULES="$build/node-drizzle-kit/node_modules"
+fi
 if [ "$package" = git ]; then
     require git npm autoreconf lemon
     [ -e "$top/.git" ] || { skip "the source tree is not a git checkout"; done_testing; }
@@ -63,6 +68,13 @@ git+*)
     ;;
 esac
 ln -s "$tools/express" node_modules/express
+ln -s "$build/node-drizzle/node_modules/drizzle-orm" node_modules/drizzle-orm
+# tsc skips JavaScript in node_modules, and cannot find Drizzle from the source tree.
+cp -R "$source/drizzle" "$source/lib" "$source/index.d.ts" . && chmod -R u+w drizzle lib
+set -- drizzle/*.js test/drizzle-types.cts
+[ "${SDB_TEST_FULL:-}" != 1 ] || set -- "$@" drizzle/index.mjs test/drizzle-types.mts
+quietly "tsc --strict finds nothing in sdb/drizzle" "$tools/.bin/tsc" --strict --checkJs --noEmit \
+    --skipLibCheck --target es2022 --module node16 --types node --typeRoots "$tools/@types" "$@"
 version=$(sed -n 's/^Version: //p' "$build/sdb.pc")
 for folder in "$top" "$source"; do
     is "$(node -p 'require(process.argv[1]).version' "$folder/package.json")" "$version" \

@@ -8,10 +8,12 @@ tools)
     set -- eslint@9.39.5 @eslint/js@9.39.5 globals@16.5.0 typescript@5.9.3 @types/node@18.19.130 \
         express@5.1.0
     ;;
+drizzle) set -- drizzle-orm@0.45.4 ;;
+drizzle-kit) set -- drizzle-kit@0.31.11 ;;
 peer) set -- better-sqlite3@12 ;;
 bundler) set -- esbuild@0.25.12 buffer@6.0.3 crc-32@1.2.2 path-browserify@1.0.1 ;;
 browser) set -- playwright-core@1.66.1 @sqlite.org/sqlite-wasm@3.55.0-build1 ;;
-*) echo 'usage: install-tools.sh BUILDDIR tools|peer|bundler|browser' >&2; exit 2 ;;
+*) echo 'usage: install-tools.sh BUILDDIR tools|drizzle[-kit]|peer|bundler|browser' >&2; exit 2 ;;
 esac
 [ "$(cat "$folder/installed" 2>/dev/null)" != "$*" ] || exit 0
 mkdir -p "$folder"

@@ -30,3 +30,4 @@ fi
         "$MAKE" -j"$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)" node-addon
 } >"$build/log" 2>&1 || fail
 cp bindings/node/sdb.node "$top/bindings/node/"
+cp "$top/bindings/node/drizzle/index.d.ts" "$top/bindings/node/drizzle/index.d.mts"

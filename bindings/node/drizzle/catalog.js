@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+// Reads, creates and restores the search indexes of a database.
+'use strict';
+
+/** @import { Database } from '..' */
+/** @typedef {Record<string, string | number | undefined>} Method `using`, and options of WITH */
+/** @typedef {{name: string, table: string, sql: string, columns: string[]}} Index */
+
+/** Tells an index whose declaration was removed from one that never had one. */
+const DECLARED = '/* declared in Drizzle */';
+const QUOTED_OR_COMMENT = /"[^"]*"|`[^`]*`|'[^']*'|\[[^\]]*\]|--[^\n]*|\/\*[^]*?\*\//g;
+const INDEXES = `SELECT name, tbl_name AS "table", sql FROM sqlite_schema
+  WHERE type = 'index' AND sql IS NOT NULL`;
+
+/** @param {string} name */
+const quote = name => `"${name.replaceAll('"', '""')}"`;
+
+/** Whether USING precedes the keys. @param {{sql: string}} index */
+const isSearchIndex = ({ sql }) => /^[^(]*\sUSING\s/i.test(sql.replace(QUOTED_OR_COMMENT, ' '));
+
+/** @param {{sql: string}} index */
+const wasDeclared = ({ sql }) => sql.includes(DECLARED);
+
+/** @param {Database} client @param {string} source @param {string} name */
+const namesFrom = (client, source, name) =>
+  /** @type {string[]} */ (client.prepare(`SELECT name FROM ${source}(?)`).pluck().all(name));
+
+/** Returns none if the table does not exist. @param {Database} client @param {string} table */
+const columnsOf = (client, table) => namesFrom(client, 'pragma_table_xinfo', table);
+
+/** @param {Database} client @param {(index: {sql: string}) => boolean} test @returns {Index[]} */
+function findIndexes(client, test) {
+  return /** @type {Index[]} */ (client.prepare(INDEXES).all()).filter(test).map(index => ({
+    ...index, columns: namesFrom(client, 'pragma_index_info', index.name).filter(Boolean),
+  }));
+}
+
+/** The end of a CREATE INDEX, after the table. @param {string[]} columns @param {Method} method */
+function definition(columns, { using, ...options }) {
+  const settings = Object.entries(options).filter(([, value]) => value !== undefined).map(
+    ([key, value]) => `${key} = ${typeof value === 'string'
+      ? `'${value.replaceAll("'", "''")}'` : value}`);
+  const keys = `${DECLARED} USING ${using}(${columns.map(quote).join(', ')})`;
+  return settings.length ? `${keys} WITH (${settings.join(', ')})` : keys;
+}
+
+/** Creates an index, in place of its namesake. @param {Database} client @param {Index} index */
+function replace(client, { name, sql }) {
+  try {
+    client.transaction(() => {
+      client.prepare(`DROP INDEX IF EXISTS ${quote(name)}`).run();
+      client.prepare(sql).run();
+    }).immediate();
+  } catch (cause) {
+    const reason = /** @type {Error} */ (cause).message;
+    throw new Error(`cannot create the search index ${name}: ${reason}`, { cause });
+  }
+}
+
+/** @param {Database} client @param {Omit<Index, 'sql'>} index @param {Method} method */
+function create(client, index, method) {
+  const head = `CREATE INDEX ${quote(index.name)} ON ${quote(index.table)}`;
+  replace(client, { ...index, sql: `${head} ${definition(index.columns, method)}` });
+}
+
+/** @param {Database} client @param {{table: string, columns: string[]}} index */
+function hasColumns(client, { table, columns }) {
+  const present = columnsOf(client, table).map(name => name.toLowerCase());
+  return present.length > 0 && columns.every(name => present.includes(name.toLowerCase()));
+}
+
+/** @param {string} message */
+const warn = message => process.emitWarning(message, { type: 'SdbWarning', code: 'SDB_WARNING' });
+
+/**
+ * Creates again the indexes that are gone although their table remains.
+ * @param {Database} client @param {Index[]} indexes @param {(message: string) => void} report
+ */
+function restore(client, indexes, report) {
+  const present = new Set(findIndexes(client, isSearchIndex).map(({ name }) => name));
+  for (const index of indexes) {
+    if (present.has(index.name) || !columnsOf(client, index.table).length) continue;
+    if (hasColumns(client, index)) {
+      replace(client, index);
+      present.add(index.name);
+      report(`the search index ${index.name} was restored, because the change of the schema lost `
+        + 'it; declare it in the Drizzle schema, or remove it with DROP INDEX');
+    } else {
+      report(`the search index ${index.name} was dropped with a column of ${index.table}`);
+    }
+  }
+}
+
+module.exports = {
+  columnsOf, create, definition, findIndexes, hasColumns, isSearchIndex, quote, restore, warn,
+  wasDeclared,
+};

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+// Applies drizzle-kit's migration files, with the same table of history as Drizzle's migrators.
+//
+// The stand-in for a search index (declarations.js) has the condition MARKER('method as JSON').
+// The function exists only here, so another migrator fails instead of creating an ordinary index.
+// It returns 0, so the stand-in has no entries, whatever the size of the keys.
+'use strict';
+
+const catalog = require('./catalog');
+
+/** @import { Database } from '..' */
+/** @import { Index, Method } from './catalog' */
+/** @import { Drizzle } from './exports' */
+/** @import { MigrationConfig, MigrationMeta } from 'drizzle-orm/migrator' */
+
+const MARKER = 'search_index_needs_the_migrator_of_sdb';
+const CONDITION = new RegExp(`${MARKER}\\('([^']*)'\\)`);
+
+/** drizzle-kit splits a condition at `;`, and a file at `-->`. @param {Method} method */
+function standInCondition(method) {
+  const escape = (/** @type {string} */ char) => `\\u00${char.charCodeAt(0).toString(16)}`;
+  return `${MARKER}('${JSON.stringify(method).replace(/[';>]/g, escape)}')`;
+}
+
+/** @param {Database} client */
+function replaceStandIns(client) {
+  for (const index of catalog.findIndexes(client, ({ sql }) => CONDITION.test(sql))) {
+    catalog.create(client, index, JSON.parse(String(CONDITION.exec(index.sql)?.[1])));
+  }
+}
+
+/** @param {Database} client @param {MigrationMeta} migration */
+function runStatements(client, migration) {
+  /** @type {Index[]} Those that went with their table, which may be back by the end. */
+  const lost = [];
+  let indexes = catalog.findIndexes(client, catalog.isSearchIndex);
+  const initial = indexes;
+  for (const statement of migration.sql) {
+    // One statement at a time, or a rebuild could not be told from DROP INDEX.
+    client.prepare(statement).run();
+    replaceStandIns(client);
+    const earlier = indexes;
+    indexes = catalog.findIndexes(client, catalog.isSearchIndex);
+    lost.push(...earlier.filter(({ name, table }) =>
+      !indexes.some(index => index.name === name) && !catalog.columnsOf(client, table).length));
+  }
+  // A rebuild may also rename the old table first.
+  return lost.flatMap(index =>
+    [index, ...initial.filter(({ name, table }) => name === index.name && table !== index.table)]);
+}
+
+/** The tables with rows that violate a foreign key, and their counts. @param {Database} client */
+function countViolations(client) {
+  const rows = client.prepare('SELECT "table", count(*) FROM pragma_foreign_key_check GROUP BY 1');
+  return new Map(/** @type {[string, number][]} */ (rows.raw().all()));
+}
+
+/**
+ * @param {Database} client @param {MigrationMeta[]} migrations @param {string} history
+ * @param {boolean} checksKeys @returns {string[]} warnings
+ */
+function applyPending(client, migrations, history, checksKeys) {
+  client.exec(`CREATE TABLE IF NOT EXISTS ${history}
+    (id integer PRIMARY KEY, hash text NOT NULL, created_at numeric)`);
+  const last = client.prepare(`SELECT max(created_at) FROM ${history}`).pluck().get();
+  const pending = migrations.filter(({ folderMillis }) => folderMillis > Number(last ?? -1));
+  /** @type {string[]} */
+  const warnings = [];
+  if (!pending.length) return warnings;
+  const tolerated = checksKeys ? countViolations(client) : null;
+  for (const migration of pending) {
+    catalog.restore(client, runStatements(client, migration), text => warnings.push(text));
+    client.prepare(`INSERT INTO ${history}(hash, created_at) VALUES (?, ?)`)
+      .run(migration.hash, BigInt(migration.folderMillis));
+  }
+  for (const [table, count] of tolerated ? countViolations(client) : []) {
+    if (count > (tolerated?.get(table) ?? 0)) {
+      throw new Error(`the migrations would leave rows of ${table} that violate a foreign key`);
+    }
+  }
+  return warnings;
+}
+
+/**
+ * Foreign keys are off meanwhile, or the DROP TABLE of a rebuild would delete dependent rows. It is
+ * synchronous, so that no other task writes without them.
+ * @param {Drizzle} modules @param {Database} client @param {MigrationConfig} config
+ */
+function applyMigrations({ migrator }, client, config) {
+  if (client.inTransaction) {
+    throw new TypeError('migrate() cannot run in a transaction, as it must turn foreign keys off');
+  }
+  const migrations = migrator.readMigrationFiles(config);
+  const history = catalog.quote(config.migrationsTable ?? '__drizzle_migrations');
+  const hasKeys = Boolean(client.pragma('foreign_keys', { simple: true }));
+  client.function(MARKER, { deterministic: true, varargs: true }, () => 0);
+  client.pragma('foreign_keys = OFF');
+  try {
+    client.transaction(applyPending).immediate(client, migrations, history, hasKeys)
+      .forEach(catalog.warn);
+  } finally {
+    client.pragma(`foreign_keys = ${Number(hasKeys)}`);
+  }
+}
+
+module.exports = { applyMigrations, standInCondition };
