@@ -34,7 +34,7 @@ from ._gate import Gate
 from ._values import check_range
 from ._worker import Worker
 
-__all__ = ["Transactions", "async_connection", "connection", "without_lock"]
+__all__ = ["Transactions", "async_connection", "connection", "session", "without_lock"]
 
 _Message: TypeAlias = MutableMapping[str, Any]
 _Receive: TypeAlias = Callable[[], Awaitable[_Message]]
@@ -90,6 +90,7 @@ class _Request:
         self.has_failed = self.has_replied = False
         self.end_error: Exception | None = None
         self.worker: Worker | None = None
+        self._session: Any = None
         self.resources = AsyncExitStack()
         self._middleware = middleware
         self._write_turn = ExitStack()
@@ -118,7 +119,20 @@ class _Request:
             self.resources.push_async_exit(resources.pop_all())
         return worker
 
+    async def session(self) -> Any:
+        if not (sessions := self._middleware._sessions):
+            raise sdb.ProgrammingError("this dependency needs the middleware's option `sessions`")
+        worker = await self.begin()
+        if not self._session:
+            self._session, close = await worker.call(sessions.open, worker.connection)
+            self.resources.push_async_callback(worker.call, close)
+        return self._session
+
     def _end(self, db: sdb.Connection, commits: bool) -> None:
+        if self._session and commits:
+            self._session.commit()  # which flushes it
+        elif self._session:
+            self._session.rollback()
         if not commits:
             self._block.__exit__(InterruptedError, None, None)
             return
@@ -168,13 +182,15 @@ class Transactions:
     """The ASGI middleware that commits before a reply below 400, and otherwise rolls back.
 
     `setup` is called with each new connection before its transaction, as for PRAGMA foreign_keys.
+    `sessions` is a sessionmaker or Session class of SQLAlchemy, for the dependency session().
     Up to `connections` requests have one at a time. A request gets status 503 if one other request
     or writer keeps it waiting for `timeout` seconds. The other options are those of sdb.connect().
     """
 
     def __init__(
         self, app: _App, database: Path, *, timeout: float = 5.0, connections: int = 100,
-        setup: Callable[[sdb.Connection], object] | None = None, **options: Any,
+        setup: Callable[[sdb.Connection], object] | None = None,
+        sessions: Callable[..., Any] | None = None, **options: Any,
     ) -> None:
         for name in options.keys() & {"autocommit", "check_same_thread", "isolation_level"}:
             raise TypeError(f"sdb.fastapi.Transactions has no option {name}")
@@ -186,6 +202,12 @@ class Transactions:
         self._connections_max = check_range("connections", connections, 1)
         self._setup = setup and _tasks.refusing_async(setup)
         self._options = options
+        self._sessions = None
+        if sessions:
+            from ._sqlalchemy_session import Sessions
+
+            self._sessions = Sessions(sessions)
+            options["native_types"] = False  # SQLAlchemy's types parse text
         self._loops: dict[asyncio.AbstractEventLoop, tuple[Gate, Gate]] = {}
         self._keeper: Worker | None = None  # keeps the file and its cache open between requests
         self._has_keeper = False
@@ -313,6 +335,14 @@ async def async_connection() -> AsyncIterator[sdb.asyncio.Connection]:
     worker = await request.begin()
     with _noting_failure(request):
         yield _AsyncConnection(worker, worker.connection)
+
+
+async def session() -> AsyncIterator[Any]:
+    """The dependency for a Session of SQLAlchemy. It shares the transaction of connection()."""
+    request = _current_request()
+    opened = await request.session()
+    with _noting_failure(request):
+        yield opened
 
 
 async def without_lock() -> None:

@@ -6,17 +6,21 @@ import contextlib
 import random
 import threading
 import unittest
+from datetime import datetime
 
 import sdb
 import sdb.fastapi
 import test_servers
 from support import IS_FULL, DatabaseTest, has, in_threads, needs
+from test_sharing import contents
 
 if has("fastapi"):
     import anyio.to_thread
     from fastapi import BackgroundTasks, Depends, FastAPI
+    from fastapi.middleware import Middleware
     from fastapi.responses import StreamingResponse
-    from server_requests import ASYNC_DB, DB, OUTCOMES, SCHEMA, count, create_app
+    from server_requests import ASYNC_DB, DB, OUTCOMES, SCHEMA, count, create_app, respond
+    from starlette.middleware.base import BaseHTTPMiddleware
 
 
 def prepare(db):
@@ -40,13 +44,17 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         self.app = await self.start()
 
     async def start(self, **options):
-        app, events, replies = create_app(self.path, **options), asyncio.Queue(), asyncio.Queue()
+        return await self.enterAsyncContext(self.lifespan(create_app(self.path, **options)))
+
+    @contextlib.asynccontextmanager
+    async def lifespan(self, app):
+        events, replies = asyncio.Queue(), asyncio.Queue()
         lifespan = asyncio.create_task(app({"type": "lifespan"}, events.get, replies.put))
         await events.put({"type": "lifespan.startup"})
         await replies.get()
-        self.addAsyncCleanup(asyncio.wait_for, lifespan, 60)
-        self.addAsyncCleanup(events.put, {"type": "lifespan.shutdown"})
-        return app
+        yield app
+        await events.put({"type": "lifespan.shutdown"})
+        await lifespan
 
     async def request(self, method, path, on_start=lambda: None, body=b""):
         async def send(message):
@@ -76,6 +84,22 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                              (OUTCOMES[outcome], expected, expected), cases[number])
         self.assertEqual([type(error) for error in self.errors], [KeyError, sdb.IntegrityError] * 4)
         self.assertEqual(self.db.queue("audit").stats().ready, 4)
+
+    async def test_other_middleware_may_surround_it_or_lie_within(self):
+        async def forward(request, call_next):
+            return await call_next(request)
+
+        expected = []
+        for position in 0, 1:
+            self.app = create_app(self.path)
+            self.app.user_middleware.insert(position,
+                                            Middleware(BaseHTTPMiddleware, dispatch=forward))
+            self.app.middleware_stack = self.app.build_middleware_stack()
+            async with self.lifespan(self.app):
+                for number, (outcome, status) in enumerate(OUTCOMES.items(), 100 * position):
+                    self.assertEqual(await self.request("POST", f"/def/{outcome}/{number}"), status)
+                    expected += [number] if status < 300 else []
+        self.assertEqual(stored(self.db), expected)
 
     async def test_more_requests_wait_than_the_pool_has_threads(self):
         anyio.to_thread.current_default_thread_limiter().total_tokens = 2
@@ -113,8 +137,11 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
 
     async def test_reads_take_no_lock_and_writes_time_out(self):
         def read(db=DB):
+            contents(db)
             return db.execute("SELECT n FROM counter").fetchone()[0]
 
+        self.db.executescript("CREATE TABLE t(n)")
+        contents(self.db)  # which creates every model
         self.app = await self.start(timeout=0.05)
         self.app.get("/read")(read)
         self.app.post("/read", dependencies=[Depends(sdb.fastapi.without_lock)])(read)
@@ -200,6 +227,51 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             self.app.post("/reject")(reject)
             await asyncio.gather(*(self.request("POST", "/reject") for _ in range(10)))
         self.assertEqual(([type(e) for e in self.errors], stored(self.db)), ([KeyError] * 20, []))
+
+    @needs("sqlalchemy")
+    async def test_session_shares_the_transaction(self):
+        from sqlalchemy import Column, DateTime, Integer, orm
+
+        class Visit(orm.declarative_base()):
+            __tablename__ = "visit"
+            id = Column(Integer, primary_key=True)
+            at = Column(DateTime, default=datetime(2030, 1, 2))
+
+        def later(db, session, number):
+            session.query(Visit).all()
+            db.queue("audit").send("")
+            session.rollback()
+            with session.begin_nested():
+                session.add(Visit(id=number))
+            session.commit()
+            session.add(Visit(id=-number))
+            session.flush()
+
+        def visit(outcome: str, number: int, tasks: BackgroundTasks, db=DB,
+                  session=Depends(sdb.fastapi.session)):
+            session.add(Visit(id=-number))
+            session.flush()
+            session.rollback()
+            session.add(Visit(id=number))
+            session.commit()
+            self.assertEqual(session.get(Visit, number).at.year, 2030)
+            count(db, number, outcome)
+            session.add(Visit(id=number + 100 * (outcome != "duplicate")))
+            if outcome == "background":
+                tasks.add_task(later, db, session, 1000)
+            return respond(outcome)
+
+        self.db.execute("CREATE TABLE visit(id INTEGER PRIMARY KEY, at TIMESTAMP) STRICT")
+        self.app = await self.start(sessions=orm.sessionmaker())
+        self.app.post("/orm/{outcome}/{number}")(visit)
+        for number, (outcome, status) in enumerate({**OUTCOMES, "duplicate": 500}.items(), 1):
+            self.assertEqual(await self.request("POST", f"/orm/{outcome}/{number}"), status,
+                             self.errors)
+        self.assertEqual([type(error).__name__ for error in self.errors],
+                         ["KeyError", "IntegrityError", "IntegrityError"])
+        ids = [number for number, in self.db.execute("SELECT id FROM visit ORDER BY id")]
+        self.assertEqual((stored(self.db), ids), ([1, 2, 3], [1, 2, 3, 101, 102, 103, 1000]))
+        self.assertEqual(self.db.queue("audit").stats().ready, 1)
 
     async def test_misuse_is_refused(self):
         self.app = FastAPI()
