@@ -26,6 +26,8 @@ class HeldReply {
   /** Those of earlier middleware, which an error reply keeps. */
   #headers;
   #status = 0;
+  /** @type {unknown} */
+  #ownEnd;
 
   /** @param {ServerResponse} response */
   constructor(response) {
@@ -56,6 +58,7 @@ class HeldReply {
           return name === 'write' ? false : response;
         };
       }
+      this.#ownEnd = response.end;
     });
   }
 
@@ -98,13 +101,15 @@ class HeldReply {
     }
     response.statusCode = error.status ?? 500;
     response.statusMessage = '';
-    if (!calls.length || calls.some(({ name }) => name === 'end')) return onError(error);
-    // The handler is still writing, and its chunks would mix with those of an error handler.
+    // An error handler cannot reply while the handler is still writing, or through a later wrapper,
+    // such as one that compresses, for which the reply has ended.
+    const hasEnded = calls.some(({ name }) => name === 'end');
+    if (!calls.length || (hasEnded && response.end === this.#ownEnd)) return onError(error);
     this.#methods.writeHead.call(response, response.statusCode,
       { ...error.headers, 'Content-Type': 'text/plain' });
     this.#methods.end.call(response, STATUS_CODES[response.statusCode]);
     this.#state = 'discarded';
-    process.emitWarning(`a streamed reply was replaced by an error: ${error.message}`,
+    process.emitWarning(`a reply was replaced by an error: ${error.message}`,
       { code: 'SDB_COMMIT_FAILED' });
   }
 }

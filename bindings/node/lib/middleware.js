@@ -77,7 +77,7 @@ function middleware(db, options) {
    */
   transaction.rollBackOnError = (error, request, response, next) => {
     const exchange = open.get(response);
-    if (exchange) exchange.hasFailed = true;
+    if (exchange && !response.headersSent) exchange.hasFailed = true;
     next(error);
   };
   return transaction;

@@ -105,6 +105,32 @@ test('a held reply cannot be changed, and later work commits by itself', async t
   deepEqual([response.status, await response.json(), stored()], [200, 'first', [1, 2]]);
 });
 
+test('an error after the reply does not undo what the client was told', async t => {
+  const { stored, send } = await serve(t, (app, count, db) => {
+    const ignore = (error, request, response, next) => response.headersSent || next(error);
+    app.post('/after', (request, response, next) => count(1).then(() => {
+      response.json('ok');
+      next(new Error('too late'));
+    }), db.middleware().rollBackOnError, ignore);
+  });
+  deepEqual([(await send('/after')).status, stored()], [200, [1]]);
+});
+
+test('a failed commit is reported through a wrapper that ends only once', async t => {
+  t.mock.method(process, 'emitWarning', () => {});
+  const { send } = await serve(t, (app, count, db) => app.post('/wrapped', (request, response) => {
+    const { end } = response;
+    response.end = (...args) => {
+      response.end = () => response;
+      return end.apply(response, args);
+    };
+    db.exec('INSERT INTO child VALUES (2)');
+    response.json('ok');
+  }));
+  const response = await send('/wrapped');
+  deepEqual([response.status, await response.text()], [500, 'Internal Server Error']);
+});
+
 test('`when` selects the requests, and a second middleware adds no transaction', async t => {
   const { stored, send } = await serve(t, (app, count, db) => {
     throws(() => db.middleware({ when: async () => true }), TypeError);
