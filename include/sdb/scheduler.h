@@ -72,7 +72,8 @@ typedef struct sdb_job {
 /*
  * Creates or replaces a job. Repeating the current definition changes nothing, unless its start is
  * relative to now. A replacement abandons the occurrence in progress, and stays paused.
- * SDB_INVALID: also for a syntax error in the SQL.
+ * SDB_INVALID: also for a syntax error in the SQL. That runs under the runner's settings; the SQL
+ * function job_schedule() stores those of its connection.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_job_schedule(sdb_db *db, sdb_txn *txn, const char *name,
                                                  const sdb_job *job);

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* scheduler_routes.c: /v1/jobs. Writes run in a write batch, and reads on a worker. */
 #include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
 #include "engine/net/url.h"
+#include "services/messaging/scheduler/sql/job_settings.h"
+#include "services/messaging/scheduler/sql/job_sql.h"
 #include "services/messaging/scheduler/store/job_json.h"
 #include "services/messaging/scheduler/store/job_spec.h"
 #include "services/core/api_job.h"
 #include "services/core/json_schema.h"
+#include "services/core/settings.h"
 #include "services/core/write_batch.h"
 #include "services/messaging/scheduler/http/scheduler_service.h"
 
@@ -51,9 +55,22 @@ struct job_command {
     sdb_status (*run)(sdb_db *db, sdb_txn *txn, const char *name);
 };
 
+/* Those of a connection of /v1/sql. */
+static sdb_status describe_server_settings(const sdb_server *server, struct arena *arena,
+                                           const char **out_text)
+{
+    struct job_settings settings = {
+        .pragmas.references = sdb__setting_number(server, "sql.foreign_keys") != 0};
+
+    for (unsigned i = 0; i < LEGACY_BEHAVIOR_COUNT; i++)
+        settings.pragmas.legacy |= (uint64_t)sdb__setting_is_legacy(server, i) << i;
+    return sdb__job_settings_write(&settings, arena, out_text);
+}
+
 static sdb_status schedule(const struct api_request *request, sdb_txn *txn, struct arena *arena)
 {
     const struct scheduler *scheduler = request->state;
+    const char *settings = NULL;
     sdb_keyspace *keyspace;
     struct json definition;
     struct url url;
@@ -67,7 +84,9 @@ static sdb_status schedule(const struct api_request *request, sdb_txn *txn, stru
     }
     if (job_is_task(&spec) && spec.payload) TRY(sdb__scheduler_check_task(scheduler, spec.payload));
     TRY(sdb__write_keyspace(request->server, JOB_KEYSPACE, &keyspace));
-    return sdb_job_schedule(request->server->db, txn, job_name(request), &spec);
+    if (spec.kind == SDB_JOB_SQL) TRY(describe_server_settings(request->server, arena, &settings));
+    return sdb__job_schedule_next(request->server->db, txn, job_name(request), &spec, settings,
+                                  &(uint64_t){0});
 }
 
 static sdb_status change_job(struct api_request *request, sdb_txn *txn, struct text_writer *out)

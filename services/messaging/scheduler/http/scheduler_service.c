@@ -153,7 +153,7 @@ static sdb_status run_sql(const struct scheduler_slot *slot, struct job_counts *
     struct sql_session session = {.scheduler = slot->scheduler, .statement.service = "jobs"};
     struct job_connection connection = {server->db, NULL, slot->scheduler->max_sql_ms, begin_sql,
                                         end_sql, is_cancelled, &session, announce_sql, check_sql,
-                                        NULL};
+                                        NULL, NULL};
     sdb_status status;
 
     if (!connection.max_timeout_ms)
@@ -206,6 +206,7 @@ static void run_slot(void *context)
         metric_add(&scheduler->failures, (int64_t)counts.failures);
         (void)pthread_mutex_lock(&scheduler->lock);
         sdb__job_readmit(&scheduler->exclusions, slot->due.name, status);
+        if (counts.is_left) sdb__job_pass_over(&scheduler->exclusions, &slot->due);
         (void)pthread_mutex_unlock(&scheduler->lock);
     } while (scheduler->is_active && sdb__clock_now_ns() < end_ns && take_job(slot));
 }

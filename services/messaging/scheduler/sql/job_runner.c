@@ -5,6 +5,8 @@
  * A client of the server may have written any job in the file, so the runner's connection allows
  * no more than /v1/sql does. A callback starts when its lease is durable.
  */
+#include "services/messaging/scheduler/sql/job_runner.h"
+
 #include <sdb/hook.h>
 #include <stdio.h>
 
@@ -13,12 +15,11 @@
 #include "index/kv/core/turns.h"
 #include "index/model/commit_signal.h"
 #include "services/messaging/scheduler/store/job_spec.h"
-#include "services/messaging/scheduler/sql/job_sql.h"
 
 struct sdb_job_runner {
     sdb_db *db;
     sdb_job_runner_options options;
-    sdb_sql *sql;
+    struct job_host host; /* without `adopt`, the connection is the runner's own */
     bool is_internal; /* the statement is the runner's own */
     bool is_running;
     struct due_job due;
@@ -46,12 +47,17 @@ static sdb_verdict authorize(void *context, const sdb_access *access)
     return runner->is_internal ? SDB_ALLOW : SDB_DENY;
 }
 
+void sdb__job_runner_set_internal(sdb_job_runner *runner, bool is_internal)
+{
+    runner->is_internal = is_internal;
+}
+
 static sdb_status control_transaction(sdb_job_runner *runner, const char *statement)
 {
     sdb_status status;
 
     runner->is_internal = true;
-    status = sdb_sql_exec(runner->sql, statement, NULL, NULL);
+    status = sdb_sql_exec(runner->host.connection.sql, statement, NULL, NULL);
     runner->is_internal = false;
     return status;
 }
@@ -61,25 +67,34 @@ static sdb_status begin_sql(void *runner)
     return control_transaction(runner, "BEGIN");
 }
 
-static sdb_status end_sql(void *context, sdb_status status)
+sdb_status sdb__job_runner_explain(sdb_status status)
 {
-    sdb_job_runner *runner = context;
-
-    if (status == SDB_OK) status = control_transaction(runner, "COMMIT");
-    if (sdb_sql_txn(runner->sql)) ASIDE(control_transaction(runner, "ROLLBACK"));
     if (status != SDB_DENIED) return status;
     return sdb__status_add(status, "a job cannot use files, temporary objects, PRAGMA or "
                                    "transaction control");
 }
 
+static sdb_status end_sql(void *context, sdb_status status)
+{
+    sdb_job_runner *runner = context;
+
+    if (status == SDB_OK) status = control_transaction(runner, "COMMIT");
+    if (sdb_sql_txn(runner->host.connection.sql)) ASIDE(control_transaction(runner, "ROLLBACK"));
+    return sdb__job_runner_explain(status);
+}
+
 static sdb_status open_sql(sdb_job_runner *runner)
 {
-    TRY(sdb_sql_open(runner->db, NULL, &runner->sql));
-    sdb_sql_on_warning(runner->sql, sdb__warnings_collect, &runner->warnings);
-    if (runner->options.prepare_sql)
-        TRY(runner->options.prepare_sql(runner->options.context, runner->sql));
-    sdb_sql_on_access(runner->sql, authorize, runner);
-    return sdb_sql_set_limit(runner->sql, SDB_LIMIT_ATTACHED, 0); /* also disables read_csv */
+    struct job_connection *connection = &runner->host.connection;
+
+    if (!connection->sql) TRY(sdb_sql_open(runner->db, NULL, &connection->sql));
+    sdb_sql *sql = connection->sql;
+
+    connection->warnings = &runner->warnings;
+    sdb_sql_on_warning(sql, sdb__warnings_collect, &runner->warnings);
+    if (runner->options.prepare_sql) TRY(runner->options.prepare_sql(runner->options.context, sql));
+    sdb_sql_on_access(sql, authorize, runner);
+    return sdb_sql_set_limit(sql, SDB_LIMIT_ATTACHED, 0); /* also disables read_csv */
 }
 
 /* ---- callbacks ---------------------------------------------------------------------------- */
@@ -149,6 +164,9 @@ static sdb_status invoke(struct callback_attempt *attempt)
     attempt->call = (sdb_job_call){job->name, job->spec.payload, attempt->key, job->scheduled_ms,
                                    job->attempt, job->fence, job->lease_ms,
                                    runner->options.context};
+    if (runner->host.adopt)
+        return runner->host.adopt(runner->host.connection.context, runner->callback->name,
+                                  &attempt->call, outcome.lease);
     (void)sdb_job_fail(SDB_OK, NULL); /* an older message must not pass for the callback's */
     status = runner->callback->run(&attempt->call);
     if (status != SDB_OK) sdb__job_note_failure(&outcome, status);
@@ -157,11 +175,17 @@ static sdb_status invoke(struct callback_attempt *attempt)
     return status == SDB_NOTFOUND ? SDB_OK : status; /* completed, or taken over */
 }
 
+static sdb_status commit_lease(void *context)
+{
+    sdb_db *db = ((struct callback_attempt *)context)->runner->db;
+
+    return sdb__job_write_within(db, job_conflict_ms(db), take_lease, context);
+}
+
 static sdb_status run_callback(sdb_job_runner *runner)
 {
     struct callback_attempt attempt = {.runner = runner};
-    sdb_status status =
-        sdb__job_write_within(runner->db, job_conflict_ms(runner->db), take_lease, &attempt);
+    sdb_status status = job_with_lock(&runner->host.connection, commit_lease, &attempt);
 
     if (status == SDB_OK && attempt.is_claimed) status = invoke(&attempt);
     sdb__arena_done(&attempt.strings);
@@ -193,6 +217,7 @@ static sdb_status check_for_work(void *context, uint64_t *pause_ms)
     sdb_job_runner *runner = context;
     uint64_t now_ms;
 
+    if (job_is_cancelled(&runner->host.connection)) return FAIL(SDB_CANCELLED, "interrupted");
     TRY(sdb__job_transact(runner->db, NULL, SDB_TXN_READ, find_first, runner));
     now_ms = sdb__db_now_ms(runner->db);
     if (runner->due.due_ms <= now_ms) return SDB_OK;
@@ -200,16 +225,21 @@ static sdb_status check_for_work(void *context, uint64_t *pause_ms)
     return SDB_END;
 }
 
+static sdb_status send_due(void *context)
+{
+    sdb_job_runner *runner = context;
+
+    return sdb__job_send(runner->db, &runner->due, false, &runner->counts);
+}
+
 static sdb_status run_due(sdb_job_runner *runner)
 {
-    const struct job_connection connection = {runner->db, runner->sql, UINT64_MAX, begin_sql,
-                                              end_sql, .context = runner,
-                                              .warnings = &runner->warnings};
+    const struct job_connection *connection = &runner->host.connection;
 
     switch (runner->due.kind) {
-    case SDB_JOB_SQL: return sdb__job_run_sql(&connection, &runner->due, &runner->counts);
+    case SDB_JOB_SQL: return sdb__job_run_sql(connection, &runner->due, &runner->counts);
     case SDB_JOB_CALLBACK: return run_callback(runner);
-    default: return sdb__job_send(runner->db, &runner->due, false, &runner->counts);
+    default: return job_with_lock(connection, send_due, runner);
     }
 }
 
@@ -234,24 +264,30 @@ void sdb_job_runner_on_report(sdb_job_runner *runner, sdb_job_report_fn fn, void
     runner->report_context = context;
 }
 
+sdb_status sdb__job_runner_wait(sdb_job_runner *runner, uint64_t wait_ms)
+{
+    return sdb__signal_wait(runner->db, JOB_KEYSPACE, wait_ms, check_for_work, runner);
+}
+
 sdb_status sdb_job_runner_step(sdb_job_runner *runner, uint64_t wait_ms)
 {
     sdb_status status;
 
     if (!runner || runner->is_running)
         return FAIL(SDB_INVALID, "sdb_job_runner_step: the runner is NULL, or is running a job");
-    TRY(sdb__signal_wait(runner->db, JOB_KEYSPACE, wait_ms, check_for_work, runner));
+    TRY(sdb__job_runner_wait(runner, wait_ms));
     runner->is_running = true;
     sdb__job_exclude(&runner->exclusions, runner->due.name);
     status = run_due(runner);
     sdb__job_readmit(&runner->exclusions, runner->due.name, status);
+    if (runner->counts.is_left) sdb__job_pass_over(&runner->exclusions, &runner->due);
     report_step(runner);
     runner->is_running = false;
     return status;
 }
 
-sdb_status sdb_job_runner_open(sdb_db *db, const sdb_job_runner_options *options,
-                               sdb_job_runner **out_runner)
+static sdb_status open_runner(sdb_db *db, const struct job_host *host,
+                              const sdb_job_runner_options *options, sdb_job_runner **out_runner)
 {
     static const sdb_job_runner_options defaults = {.size = sizeof defaults};
     sdb_job_runner *runner;
@@ -261,7 +297,7 @@ sdb_status sdb_job_runner_open(sdb_db *db, const sdb_job_runner_options *options
     if (!db || !out_runner || options->size != sizeof *options)
         return FAIL(SDB_INVALID, "sdb_job_runner_open: an argument is NULL, or `size` is not set");
     for (size_t i = 0; i < options->callback_count; i++) {
-        if (!options->callbacks || !options->callbacks[i].run)
+        if (!options->callbacks || !(host || options->callbacks[i].run))
             return FAIL(SDB_INVALID, "sdb_job_runner_open: callback %zu is NULL", i);
         TRY(sdb__job_check_name("callback", options->callbacks[i].name));
     }
@@ -269,6 +305,9 @@ sdb_status sdb_job_runner_open(sdb_db *db, const sdb_job_runner_options *options
     if (!runner) return SDB_NOMEM;
     runner->db = db;
     runner->options = *options;
+    runner->host.connection =
+        (struct job_connection){db, NULL, UINT64_MAX, begin_sql, end_sql, .context = runner};
+    if (host) runner->host = *host;
     runner->warnings.allocator = db->allocator;
     status = options->callbacks_only ? SDB_OK : open_sql(runner);
     if (status == SDB_OK)
@@ -278,10 +317,29 @@ sdb_status sdb_job_runner_open(sdb_db *db, const sdb_job_runner_options *options
     return status;
 }
 
+sdb_status sdb_job_runner_open(sdb_db *db, const sdb_job_runner_options *options,
+                               sdb_job_runner **out_runner)
+{
+    return open_runner(db, NULL, options, out_runner);
+}
+
+sdb_status sdb__job_runner_open_hosted(const struct job_host *host,
+                                       const sdb_job_runner_options *options,
+                                       sdb_job_runner **out_runner)
+{
+    assert(host->adopt && host->connection.sql && !options->callbacks_only);
+    return open_runner(host->connection.db, host, options, out_runner);
+}
+
 void sdb_job_runner_close(sdb_job_runner *runner)
 {
     if (!runner) return;
-    sdb_sql_close(runner->sql);
+    if (runner->host.adopt) {
+        sdb_sql_on_warning(runner->host.connection.sql, NULL, NULL);
+        sdb_sql_on_access(runner->host.connection.sql, NULL, NULL);
+    } else {
+        sdb_sql_close(runner->host.connection.sql);
+    }
     sdb__warnings_clear(&runner->warnings);
     sdb__mem_free(runner->db->allocator, runner);
 }

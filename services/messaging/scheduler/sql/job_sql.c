@@ -7,6 +7,9 @@
  *
  * A conflict or a wait for a lock is no failure of the job. After a conflict the transaction is
  * repeated with the job's full timeout. If that does not help, the job simply stays due.
+ *
+ * The job's settings are in effect before the transaction begins, because foreign keys change its
+ * isolation. A job that needs a function which this connection lacks is left to other runners.
  */
 #include "services/messaging/scheduler/sql/job_sql.h"
 
@@ -19,6 +22,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/priority.h"
 #include "index/kv/core/turns.h"
+#include "services/messaging/scheduler/sql/job_settings.h"
 #include "services/messaging/scheduler/store/job_spec.h"
 #include "sql-lite-frontend/parse/parse.h"
 
@@ -28,15 +32,13 @@ struct sql_attempt {
     uint64_t first_start_ns, start_ns, timeout_ms;
     bool is_claimed;
     bool is_postponed; /* it did not commit, but does not count as a failure */
+    bool is_left;      /* to a runner that has what it needs */
+    struct job_settings own_settings; /* the runner's */
+    struct stored_job preview;        /* as it was before the transaction, for its settings */
     struct stored_job job;
-    struct arena strings; /* of `job` */
+    struct arena strings, preview_strings; /* of those two */
     struct job_outcome outcome;
 };
-
-static bool is_cancelled(const struct job_connection *connection)
-{
-    return connection->is_cancelled && connection->is_cancelled(connection->context);
-}
 
 static sdb_status check_job_connection(const struct job_connection *connection)
 {
@@ -52,7 +54,7 @@ static int must_stop(void *context)
 {
     const struct sql_attempt *attempt = context;
 
-    return elapsed_ms(attempt) >= attempt->timeout_ms || is_cancelled(attempt->connection) ||
+    return elapsed_ms(attempt) >= attempt->timeout_ms || job_is_cancelled(attempt->connection) ||
            check_job_connection(attempt->connection) != SDB_OK;
 }
 
@@ -125,12 +127,44 @@ static sdb_status run_statements(struct sql_attempt *attempt)
                 attempt->timeout_ms < attempt->job.spec.timeout_ms ? " (jobs.max_sql_time)" : "");
 }
 
+static bool is_same_text(const char *a, const char *b)
+{
+    return a && b ? strcmp(a, b) == 0 : a == b;
+}
+
+static sdb_status load_preview(struct job_store *store, void *context)
+{
+    struct sql_attempt *attempt = context;
+    const sdb_status status = sdb__job_load(store, attempt->due->name, &attempt->preview);
+
+    if (status == SDB_NOTFOUND) attempt->preview = (struct stored_job){0};
+    job_keep_strings(store, &attempt->preview_strings);
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
+static sdb_status adopt_settings(struct sql_attempt *attempt)
+{
+    const struct job_connection *connection = attempt->connection;
+    struct job_settings settings = attempt->own_settings;
+
+    TRY(sdb__job_transact(connection->db, NULL, SDB_TXN_READ, load_preview, attempt));
+    const char *text = attempt->preview.settings;
+
+    attempt->is_left = text && (sdb__job_settings_read(text, &settings) != SDB_OK ||
+                                sdb__job_settings_check_replaced(text, connection->sql) != SDB_OK);
+    if (attempt->is_left) return SDB_INVALID;
+    sdb__job_settings_apply(connection->sql, &settings);
+    return SDB_OK;
+}
+
 static sdb_status claim(struct job_store *store, void *context)
 {
     struct sql_attempt *attempt = context;
     const sdb_status status = sdb__job_claim(store, attempt->due, &attempt->job);
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    if (!is_same_text(attempt->job.settings, attempt->preview.settings))
+        return FAIL(SDB_CONFLICT, "the job was replaced");
     TRY(sdb__job_save(store, &attempt->job));
     job_keep_strings(store, &attempt->strings);
     attempt->is_claimed = true;
@@ -173,15 +207,19 @@ static sdb_status try_transaction(void *context, bool *out_again)
 
     attempt->is_claimed = false;
     sdb__warnings_clear(connection->warnings);
+    TRY(adopt_settings(attempt));
     TRY(connection->begin(connection->context));
     attempt->start_ns = sdb__clock_now_ns();
     outcome = claim_and_run(attempt);
     status = connection->end(connection->context, outcome);
     attempt->is_postponed =
-        status == SDB_IN_DOUBT || is_cancelled(connection) ||
+        status == SDB_IN_DOUBT || job_is_cancelled(connection) ||
         (status == SDB_CONFLICT && check_job_connection(connection) == SDB_OK) ||
         (status == SDB_BUSY && (outcome == SDB_OK || sdb__turn_timeouts() != turn_timeouts));
-    *out_again = attempt->is_postponed && !is_cancelled(connection) && !may_be_locked(attempt);
+    attempt->is_left = status == SDB_INVALID && attempt->is_claimed && attempt->job.settings &&
+                       sdb__job_settings_explain(attempt->job.settings, attempt->job.spec.target,
+                                                 sdb_errmsg());
+    *out_again = attempt->is_postponed && !job_is_cancelled(connection) && !may_be_locked(attempt);
     return status;
 }
 
@@ -200,20 +238,60 @@ static sdb_status record_failure(struct job_store *store, void *context)
     return sdb__job_end(store, &job, &attempt->outcome);
 }
 
+/* Shows the reason in the job's `error`. It counts no attempt, and the job stays due. */
+static sdb_status record_wait(struct job_store *store, void *context)
+{
+    const struct sql_attempt *attempt = context;
+    struct stored_job job;
+    const sdb_status status = sdb__job_load(store, attempt->due->name, &job);
+
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    if (job.instance != attempt->preview.instance || job_due_ms(&job) != attempt->due->due_ms)
+        return SDB_OK;
+    job.error = attempt->outcome.message;
+    return sdb__job_save(store, &job);
+}
+
+static sdb_status record_after_rollback(void *context)
+{
+    struct sql_attempt *attempt = context;
+    sdb_db *db = attempt->connection->db;
+
+    return sdb__job_write_within(db, job_conflict_ms(db),
+                                 attempt->is_left ? record_wait : record_failure, attempt);
+}
+
+static sdb_status leave_job(struct sql_attempt *attempt)
+{
+    char reason[WARNING_BYTES], *message = attempt->outcome.message;
+
+    (void)snprintf(message, JOB_MESSAGE_SIZE, "waiting for another runner: %.200s", sdb_errmsg());
+    sdb__warning_clean(message, reason);
+    (void)snprintf(message, JOB_MESSAGE_SIZE, "%.*s", JOB_MESSAGE_SIZE - 1, reason);
+    sdb__warnings_collect(attempt->connection->warnings, message);
+    attempt->is_claimed = false;
+    if (strcmp(attempt->preview.error, message) == 0) return SDB_OK;
+    return job_with_lock(attempt->connection, record_after_rollback, attempt);
+}
+
 sdb_status sdb__job_run_sql(const struct job_connection *connection, const struct due_job *due,
                             struct job_counts *out_counts)
 {
     struct sql_attempt attempt = {connection, due, sdb__clock_now_ns(),
-                                  .timeout_ms = job_conflict_ms(connection->db)};
+                                  .timeout_ms = job_conflict_ms(connection->db),
+                                  .own_settings = job_settings_of(connection->sql)};
     sdb_status status = sdb__txn_try(try_transaction, &attempt, 0);
 
-    if (status != SDB_OK && attempt.is_claimed && !attempt.is_postponed) {
+    sdb__job_settings_apply(connection->sql, &attempt.own_settings);
+    if (attempt.is_left) {
+        status = leave_job(&attempt);
+    } else if (status != SDB_OK && attempt.is_claimed && !attempt.is_postponed) {
         sdb__job_note_failure(&attempt.outcome, status);
-        status = sdb__job_write_within(connection->db, job_conflict_ms(connection->db),
-                                       record_failure, &attempt);
+        status = job_with_lock(connection, record_after_rollback, &attempt);
     }
     sdb__arena_done(&attempt.strings);
-    if (status == SDB_OK) *out_counts = (struct job_counts){0};
+    sdb__arena_done(&attempt.preview_strings);
+    if (status == SDB_OK) *out_counts = (struct job_counts){.is_left = attempt.is_left};
     if (status == SDB_OK && attempt.is_claimed)
         sdb__job_count(out_counts, due->name, &attempt.outcome);
     return status == SDB_END ? SDB_OK : status;
@@ -239,12 +317,12 @@ static sdb_status check_job_syntax(const sdb_job *spec, const sdb_allocator *all
 }
 
 sdb_status sdb__job_schedule_next(sdb_db *db, sdb_txn *txn, const char *name, const sdb_job *job,
-                                  uint64_t *out_next_ms)
+                                  const char *settings, uint64_t *out_next_ms)
 {
-    return sdb__job_schedule(db, txn, name, job, check_job_syntax, out_next_ms);
+    return sdb__job_schedule(db, txn, name, job, settings, check_job_syntax, out_next_ms);
 }
 
 sdb_status sdb_job_schedule(sdb_db *db, sdb_txn *txn, const char *name, const sdb_job *job)
 {
-    return sdb__job_schedule_next(db, txn, name, job, &(uint64_t){0});
+    return sdb__job_schedule_next(db, txn, name, job, NULL, &(uint64_t){0});
 }

@@ -20,14 +20,28 @@ struct job_connection {
     void (*announce)(void *context, const char *text);
     sdb_status (*check)(void *context);
     struct warning_list *warnings; /* where those of `sql` arrive; the first joins the history */
+    /* Optional: calls `fn`, whose transactions are its own, as a writer of this connection. */
+    sdb_status (*with_lock)(void *context, sdb_status (*fn)(void *argument), void *argument);
 };
 
-/* Returns SDB_OK also if it recorded a failure, or if the job was no longer due. */
+static inline sdb_status job_with_lock(const struct job_connection *connection,
+                                       sdb_status (*fn)(void *argument), void *argument)
+{
+    return connection->with_lock ? connection->with_lock(connection->context, fn, argument)
+                                 : fn(argument);
+}
+
+static inline bool job_is_cancelled(const struct job_connection *connection)
+{
+    return connection->is_cancelled && connection->is_cancelled(connection->context);
+}
+
+/* Returns SDB_OK also if it recorded a failure, or if the job was left or no longer due. */
 sdb_status sdb__job_run_sql(const struct job_connection *connection, const struct due_job *due,
                             struct job_counts *out_counts);
 
-/* Like sdb_job_schedule, and also returns the `next_ms` of sdb_job_info. */
+/* Like sdb_job_schedule, with a SQL job's settings or NULL. Returns sdb_job_info's `next_ms`. */
 sdb_status sdb__job_schedule_next(sdb_db *db, sdb_txn *txn, const char *name, const sdb_job *job,
-                                  uint64_t *out_next_ms);
+                                  const char *settings, uint64_t *out_next_ms);
 
 #endif

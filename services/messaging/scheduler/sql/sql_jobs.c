@@ -5,6 +5,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "index/model/data_kind.h"
+#include "services/messaging/scheduler/sql/job_settings.h"
 #include "services/messaging/scheduler/sql/job_sql.h"
 #include "services/messaging/scheduler/store/job_json.h"
 #include "sql-lite-frontend/exec/builtin.h"
@@ -15,15 +16,18 @@ enum { PAGE_ROWS = 64 };
 static sdb_status job_schedule(sdb_call *call)
 {
     struct json definition;
-    const char *name;
+    const char *name, *settings = NULL;
     uint64_t next_ms;
     sdb_job spec;
 
     TRY(sdb__builtin_text(call, 0, &name));
     TRY(sdb__builtin_object(call, 1, &definition));
     TRY(sdb__job_from_json(definition, sdb__builtin_arena(call), &spec));
+    if (spec.kind == SDB_JOB_SQL && spec.target)
+        TRY(sdb__job_settings_describe(sdb_call_sql(call), spec.target, sdb__builtin_arena(call),
+                                       &settings));
     TRY(sdb__job_schedule_next(sdb__builtin_db(call), sdb__builtin_txn(call), name, &spec,
-                               &next_ms));
+                               settings, &next_ms));
     if (next_ms) sdb_give_int(call, (int64_t)next_ms);
     return SDB_OK;
 }

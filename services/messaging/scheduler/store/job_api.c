@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* job_api.c: the public functions that define, control and list jobs. */
 #include "engine/base/clock.h"
+#include "engine/base/invariant.h"
 #include "engine/base/status.h"
 #include "services/messaging/queue/store/mq.h"
 #include "services/messaging/scheduler/store/job_spec.h"
@@ -9,6 +10,7 @@
 struct job_request {
     const char *name;
     const sdb_job *spec;
+    const char *settings;
     sdb_status (*change)(struct job_store *store, struct stored_job *job);
     sdb_job_info_fn on_job;
     sdb_job_attempt_fn on_attempt;
@@ -31,6 +33,16 @@ static sdb_status accept_queue(struct mq *mq, void *context)
     return SDB_OK;
 }
 
+/* Repeating a definition keeps its schedule, but its SQL then means what the caller means. */
+static sdb_status update_settings(struct job_store *store, struct stored_job *job,
+                                  const char *settings)
+{
+    if (!settings || (job->settings && strcmp(job->settings, settings) == 0)) return SDB_OK;
+    job->settings = settings;
+    job->must_save_settings = true;
+    return sdb__job_save(store, job);
+}
+
 static sdb_status schedule(struct job_store *store, void *context)
 {
     struct job_request *request = context;
@@ -43,7 +55,7 @@ static sdb_status schedule(struct job_store *store, void *context)
     TRY(sdb__job_normalize(&spec, store->now_ms));
     if (status == SDB_OK && !(is_relative && spec.at_ms) && sdb__job_same_spec(&job.spec, &spec)) {
         request->next_ms = next_run_ms(&job);
-        return SDB_OK;
+        return update_settings(store, &job, request->settings);
     }
     if (spec.kind == SDB_JOB_SQL) TRY(request->check_syntax(&spec, store->arena.allocator));
     if (spec.kind == SDB_JOB_QUEUE) /* a missing queue is reported now, not when the job is due */
@@ -51,6 +63,8 @@ static sdb_status schedule(struct job_store *store, void *context)
     if (job_has_ended(&job)) job.is_paused = false;
     TRY(sdb__job_first(&spec, store->now_ms, &job.next_ms));
     job.spec = spec;
+    job.settings = request->settings;
+    job.must_save_settings = true;
     job.instance = sdb__random_seed();
     job.day_rule = CRON_LEADING_STAR;
     job.stores_day_rule = sdb__job_depends_on_day_rule(&spec);
@@ -62,15 +76,17 @@ static sdb_status schedule(struct job_store *store, void *context)
 }
 
 sdb_status sdb__job_schedule(sdb_db *db, sdb_txn *txn, const char *name, const sdb_job *job,
-                             job_syntax_fn check_syntax, uint64_t *out_next_ms)
+                             const char *settings, job_syntax_fn check_syntax,
+                             uint64_t *out_next_ms)
 {
     sdb_job whole = {0};
-    struct job_request request = {name, .spec = &whole, .check_syntax = check_syntax};
+    struct job_request request = {name, &whole, settings, .check_syntax = check_syntax};
 
     if (!job || (job->size != sizeof *job && job->size != offsetof(sdb_job, headers)))
         return FAIL(SDB_INVALID, "sdb_job_schedule: the job is NULL, or its `size` is not set");
     memcpy(&whole, job, job->size);
     whole.size = sizeof whole;
+    assert(!settings || whole.kind == SDB_JOB_SQL);
     TRY(sdb__job_transact(db, txn, SDB_TXN_WRITE, schedule, &request));
     *out_next_ms = request.next_ms;
     return SDB_OK;

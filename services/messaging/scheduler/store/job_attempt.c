@@ -80,6 +80,9 @@ sdb_status sdb__job_end(struct job_store *store, struct stored_job *job,
     TRY(sdb__job_add_history(store, job, message));
     if (outcome->result == JOB_FAILURE && job->attempt < job->spec.max_attempts) {
         job->retry_at_ms = store->now_ms + retry_delay_ms(job, outcome->min_delay_ms);
+    } else if (outcome->result == JOB_NOT_STARTED ||
+               (outcome->result == JOB_INTERRUPTED && job->spec.max_attempts > 1)) {
+        job->retry_at_ms = store->now_ms;
     } else {
         ++*(succeeded ? &job->successes : &job->failures);
         job->attempt = 0;

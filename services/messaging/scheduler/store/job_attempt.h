@@ -26,12 +26,17 @@ struct job_exclusions {
         uint64_t until_ns;
         char name[SDB_JOB_NAME_MAX + 1];
     } entries[JOB_EXCLUSIONS_MAX];
+    /* Until passed_until_ns, the SQL jobs up to this one have been run or left to other runners. */
+    struct due_job passed;
+    uint64_t passed_until_ns;
 };
 
 /* Excludes a job while a thread runs it. */
 void sdb__job_exclude(struct job_exclusions *exclusions, const char *name);
 /* Ends that: at once if `status` is SDB_OK, and otherwise after a second. */
 void sdb__job_readmit(struct job_exclusions *exclusions, const char *name, sdb_status status);
+/* Passes over a SQL job that this runner cannot run. Any number of them take no entry. */
+void sdb__job_pass_over(struct job_exclusions *exclusions, const struct due_job *due);
 bool sdb__job_is_excluded(const struct job_exclusions *exclusions, const char *name);
 /* Finds a job of the callback that holds a lease, by reading its lane. SDB_END: there is none. */
 sdb_status sdb__job_find_leased(struct job_store *store, const char *callback,
@@ -50,7 +55,13 @@ struct job_lease {
 
 struct job_outcome {
     struct job_lease lease;
-    enum { JOB_SUCCESS, JOB_FAILURE, JOB_FINAL_FAILURE } result;
+    enum job_result {
+        JOB_SUCCESS,
+        JOB_FAILURE,
+        JOB_FINAL_FAILURE,
+        JOB_INTERRUPTED, /* by its runner: it is repeated at once, unless max_attempts is 1 */
+        JOB_NOT_STARTED  /* it is repeated at once in any case */
+    } result;
     uint64_t started_ms;   /* 0: when it was claimed */
     uint64_t min_delay_ms; /* before a retry */
     char message[JOB_MESSAGE_SIZE];
@@ -60,6 +71,7 @@ struct job_outcome {
 struct job_counts {
     uint64_t attempts, failures;
     char failed_job[SDB_JOB_NAME_MAX + 1], failure[JOB_MESSAGE_SIZE]; /* if there was one */
+    bool is_left; /* the job needs another runner; see sdb__job_pass_over */
 };
 
 /* How long to repeat a claim that conflicts. A prepared transaction may lock the job for hours. */

@@ -9,6 +9,7 @@
 #include "services/messaging/scheduler/store/job_attempt.h"
 
 #define ERROR_PAUSE_NS UINT64_C(1000000000)
+#define PASS_NS UINT64_C(10000000000)
 
 void sdb__job_exclude(struct job_exclusions *exclusions, const char *name)
 {
@@ -30,6 +31,20 @@ void sdb__job_readmit(struct job_exclusions *exclusions, const char *name, sdb_s
     for (size_t i = 0; i < exclusions->count; i++)
         if (strcmp(exclusions->entries[i].name, name) == 0)
             exclusions->entries[i].until_ns = until_ns;
+}
+
+static bool is_passing(const struct job_exclusions *exclusions)
+{
+    return exclusions && exclusions->passed_until_ns &&
+           exclusions->passed_until_ns > sdb__clock_now_ns();
+}
+
+/* Later jobs do not prolong a pass, so one that is scheduled for the past waits at most PASS_NS. */
+void sdb__job_pass_over(struct job_exclusions *exclusions, const struct due_job *due)
+{
+    assert(due->kind == SDB_JOB_SQL);
+    if (!is_passing(exclusions)) exclusions->passed_until_ns = sdb__clock_now_ns() + PASS_NS;
+    exclusions->passed = *due;
 }
 
 bool sdb__job_is_excluded(const struct job_exclusions *exclusions, const char *name)
@@ -80,14 +95,19 @@ static bool postpone_if_leased(struct job_store *store, struct due_job *due)
 sdb_status sdb__job_find_due(struct job_store *store, sdb_job_kind kind, const char *callback,
                              const struct job_exclusions *exclusions, struct due_job *first)
 {
-    struct job_key prefix;
-    const sdb_range lane = {.prefix = sdb__job_lane(&prefix, kind, callback)};
+    struct job_key prefix, passed;
+    sdb_range lane = {.prefix = sdb__job_lane(&prefix, kind, callback)};
     struct due_job found = {.kind = kind};
     sdb_cursor *cursor;
     sdb_status status;
-    sdb_slice key;
+    sdb_slice key, start;
 
     if (!store->keyspace) return SDB_OK;
+    if (kind == SDB_JOB_SQL && is_passing(exclusions)) {
+        start = sdb__job_after_sql_entry(&passed, exclusions->passed.due_ms,
+                                         exclusions->passed.name);
+        lane = (sdb_range){lane.prefix, &start, NULL};
+    }
     TRY(sdb_cursor_open(store->txn, store->keyspace, &lane, &cursor));
     while ((status = sdb_cursor_next(cursor, &key, NULL)) == SDB_OK) {
         status = sdb__job_name_in_key(key, prefix.size + sizeof found.due_ms, found.name);

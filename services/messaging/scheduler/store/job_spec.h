@@ -26,7 +26,8 @@ sdb_status sdb__job_check_spec(const sdb_job *spec);
 typedef sdb_status (*job_syntax_fn)(const sdb_job *spec, const sdb_allocator *allocator);
 /* sdb_job_schedule, which is in the SQL layer because it parses a job's SQL. */
 sdb_status sdb__job_schedule(sdb_db *db, sdb_txn *txn, const char *name, const sdb_job *job,
-                             job_syntax_fn check_syntax, uint64_t *out_next_ms);
+                             const char *settings, job_syntax_fn check_syntax,
+                             uint64_t *out_next_ms);
 
 static inline bool job_is_task(const sdb_job *spec)
 {

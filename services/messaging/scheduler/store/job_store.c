@@ -84,6 +84,12 @@ static sdb_slice record_key(struct job_key *key, const char *name)
     return append_name(key, name);
 }
 
+static sdb_slice settings_key(struct job_key *key, const char *name)
+{
+    *key = (struct job_key){1, {JOB_SETTINGS}};
+    return append_name(key, name);
+}
+
 static sdb_slice history_key(struct job_key *key, const char *name, uint64_t number)
 {
     const uint8_t slot = (uint8_t)(number % SDB_JOB_HISTORY_MAX);
@@ -97,6 +103,14 @@ sdb_slice sdb__job_lane(struct job_key *key, sdb_job_kind kind, const char *call
 {
     *key = (struct job_key){2, {JOB_DUE_INDEX, (char)kind}};
     return append_name(key, kind == SDB_JOB_CALLBACK ? callback : "");
+}
+
+sdb_slice sdb__job_after_sql_entry(struct job_key *key, uint64_t due_ms, const char *name)
+{
+    (void)sdb__job_lane(key, SDB_JOB_SQL, NULL);
+    (void)append_number(key, due_ms);
+    (void)append_name(key, name);
+    return append(key, "", 1);
 }
 
 sdb_status sdb__job_name_in_key(sdb_slice key, size_t offset, char out_name[SDB_JOB_NAME_MAX + 1])
@@ -144,6 +158,9 @@ static const struct member job_members[] = {
     JOB(NUMBER, scheduled_ms), JOB(NUMBER, attempt), JOB(NUMBER, started_ms), JOB(NUMBER, fence),
     JOB(NUMBER, lease_ms), JOB(NUMBER, retry_at_ms), JOB(NUMBER, history_count),
     JOB(NUMBER, successes), JOB(NUMBER, failures), JOB(ENUM, outcome), JOB(TEXT, error), {END, 0}};
+
+static const struct member settings_members[] = {
+    JOB(NUMBER, instance), JOB(TEXT, settings), {END, 0}};
 
 static const struct member attempt_members[] = {
     ATTEMPT(NUMBER, scheduled_ms), ATTEMPT(NUMBER, started_ms), ATTEMPT(NUMBER, ended_ms),
@@ -280,6 +297,43 @@ static sdb_status infer_day_rule(struct job_store *store, struct stored_job *job
     return sdb__job_infer_day_rule(&job->spec, job->next_ms, &runs, &job->day_rule);
 }
 
+static sdb_status decode_settings(const char *name, sdb_slice record, struct stored_job *out)
+{
+    TRY(record_check_version(record.data, record.size, FORMAT_VERSION, "a job's settings"));
+    return decode(settings_members, record, out) ? SDB_OK : fail_damaged(name);
+}
+
+/* A release without settings leaves their record behind when it replaces or deletes the job. */
+static sdb_status load_settings(struct job_store *store, struct stored_job *job)
+{
+    struct stored_job stored = {0};
+    struct job_key key;
+    sdb_slice record;
+    const sdb_status status = get_record(store, settings_key(&key, job->name), &record);
+
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    TRY(decode_settings(job->name, record, &stored));
+    if (stored.instance == job->instance) job->settings = stored.settings;
+    job->has_settings_record = true;
+    job->must_save_settings = job_has_ended(job) || !job->settings;
+    return SDB_OK;
+}
+
+/* The record expires with that of the job. */
+static sdb_status save_settings(struct job_store *store, struct stored_job *job, uint64_t expiry_ms)
+{
+    const bool had_record = job->has_settings_record;
+    struct job_key key;
+
+    if (!job->must_save_settings && !expiry_ms) return SDB_OK;
+    job->must_save_settings = expiry_ms != 0;
+    job->has_settings_record = job->settings != NULL;
+    if (job->settings)
+        return put_record(store, settings_key(&key, job->name), settings_members, job,
+                          FORMAT_VERSION, expiry_ms);
+    return had_record ? delete_key(store, settings_key(&key, job->name)) : SDB_OK;
+}
+
 sdb_status sdb__job_load(struct job_store *store, const char *name, struct stored_job *out_job)
 {
     struct job_key key;
@@ -291,6 +345,7 @@ sdb_status sdb__job_load(struct job_store *store, const char *name, struct store
     if (status == SDB_NOTFOUND) return FAIL(status, "no such job: %s", name);
     TRY(status);
     TRY(sdb__job_decode(name, record, out_job));
+    if (out_job->spec.kind == SDB_JOB_SQL) TRY(load_settings(store, out_job));
     return infer_day_rule(store, out_job);
 }
 
@@ -316,7 +371,9 @@ sdb_status sdb__job_save(struct job_store *store, struct stored_job *job)
     if (job->day_rule != CRON_LEADING_STAR && !may_store_rule)
         TRY(sdb__txn_try_feature(store->txn, FEATURE_JOB_DAY_RULE, &may_store_rule));
     const uint8_t version = version_of_job(job, may_store_rule);
+    const uint64_t expiry_ms = job_has_ended(job) ? store->now_ms + job->spec.retention_ms : 0;
 
+    TRY(save_settings(store, job, expiry_ms));
     TRY(delete_key(store, index_key_of(job)));
     make_index_key(job);
     if (job->lease_ms) sdb__txn_sets_deadline(store->txn, job->lease_ms);
@@ -324,8 +381,7 @@ sdb_status sdb__job_save(struct job_store *store, struct stored_job *job)
         TRY(sdb_put(store->txn, store->keyspace, index_key_of(job), (sdb_slice){"", 0}));
         if (!job->lease_ms) TRY(sdb__signal_on_commit(store->txn, JOB_KEYSPACE));
     }
-    return put_record(store, record_key(&key, job->name), job_members, job, version,
-                      job_has_ended(job) ? store->now_ms + job->spec.retention_ms : 0);
+    return put_record(store, record_key(&key, job->name), job_members, job, version, expiry_ms);
 }
 
 sdb_status sdb__job_erase(struct job_store *store, struct stored_job *job)
@@ -335,6 +391,7 @@ sdb_status sdb__job_erase(struct job_store *store, struct stored_job *job)
     for (uint64_t i = 0; i < job->history_count && i < SDB_JOB_HISTORY_MAX; i++)
         TRY(delete_key(store, history_key(&key, job->name, i)));
     TRY(delete_key(store, index_key_of(job)));
+    if (job->has_settings_record) TRY(delete_key(store, settings_key(&key, job->name)));
     return delete_key(store, record_key(&key, job->name));
 }
 
@@ -374,9 +431,9 @@ static sdb_status check_job_record(struct kind_scope *scope, sdb_slice key, sdb_
     struct stored_job job;
 
     (void)scope;
-    if (kind_tag(key) != JOB_RECORDS) return SDB_OK;
+    if (kind_tag(key) != JOB_RECORDS && kind_tag(key) != JOB_SETTINGS) return SDB_OK;
     TRY(sdb__job_name_in_key(key, 1, name));
-    return sdb__job_decode(name, value, &job);
+    return (kind_tag(key) == JOB_RECORDS ? sdb__job_decode : decode_settings)(name, value, &job);
 }
 
 const struct data_kind sdb__kind_jobs = {

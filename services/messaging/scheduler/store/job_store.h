@@ -12,7 +12,7 @@
 #define JOB_KEYSPACE "sdb/jobs" /* also the channel of commit_signal.h */
 
 enum { JOB_MESSAGE_SIZE = 256, JOB_KEY_SIZE = 2 * SDB_JOB_NAME_MAX + 16 };
-enum job_table { JOB_DUE_INDEX = 'd', JOB_HISTORY = 'h', JOB_RECORDS = 'j' };
+enum job_table { JOB_DUE_INDEX = 'd', JOB_HISTORY = 'h', JOB_RECORDS = 'j', JOB_SETTINGS = 's' };
 
 struct job_key {
     size_t size;
@@ -36,6 +36,9 @@ struct stored_job {
     uint64_t history_count, successes, failures;
     sdb_job_state outcome; /* of the last attempt */
     const char *error;
+
+    const char *settings; /* of a SQL job (../sql/job_settings.h); NULL: the runner's apply */
+    bool has_settings_record, must_save_settings;
 
     struct job_key index_key; /* its stored entry in the index; may be empty */
 };
@@ -80,6 +83,8 @@ static inline bool job_has_ended(const struct stored_job *job)
 
 /* The prefix of a lane: the part of the index for one kind of job, or for one callback. */
 sdb_slice sdb__job_lane(struct job_key *key, sdb_job_kind kind, const char *callback);
+/* The least key after the entry of a SQL job in the index. */
+sdb_slice sdb__job_after_sql_entry(struct job_key *key, uint64_t due_ms, const char *name);
 /* Copies the name that ends a key. Fails with SDB_CORRUPT. */
 sdb_status sdb__job_name_in_key(sdb_slice key, size_t offset, char out_name[SDB_JOB_NAME_MAX + 1]);
 

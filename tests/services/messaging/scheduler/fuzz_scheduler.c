@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_scheduler.c: reads the input as a cron expression, a TZif file, JSON and a job's record. */
+/* fuzz_scheduler.c: reads the input as a cron expression, TZif, JSON, a record and settings. */
 #include <stdlib.h>
 
+#include "services/messaging/scheduler/sql/job_settings.h"
 #include "services/messaging/scheduler/store/cron.h"
 #include "services/messaging/scheduler/store/job_json.h"
 #include "services/messaging/scheduler/store/job_spec.h"
@@ -26,6 +27,27 @@ static void check_occurrences(const char *text, const struct time_zone *zone, bo
             abort();
         after_s = next_s;
     }
+}
+
+/* Settings that are written again must mean the same. */
+static void check_settings(const uint8_t *data, size_t size, struct arena *arena)
+{
+    struct job_settings first = {0}, second = {0};
+    char *text = sdb__arena_alloc(arena, size + 1);
+    const char *written;
+
+    if (!text) return;
+    memcpy(text, data, size);
+    text[size] = '\0';
+    (void)sdb__job_settings_explain(text, text, "no such function: f");
+    (void)sdb__job_settings_explain("needs=f", text, text);
+    if (sdb__job_settings_read(text, &first) != SDB_OK ||
+        sdb__job_settings_write(&first, arena, &written) != SDB_OK)
+        return;
+    if (sdb__job_settings_read(written, &second) != SDB_OK ||
+        memcmp(&first.pragmas, &second.pragmas, sizeof first.pragmas) != 0 ||
+        first.renames_alone != second.renames_alone)
+        abort();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -53,6 +75,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
          sdb__job_from_json(json, &arena, &job.spec) == SDB_OK &&
          sdb__job_normalize(&job.spec, NOW_S * 1000) == SDB_OK))
         (void)sdb__job_first(&job.spec, NOW_S * 1000, &first_ms);
+    check_settings(data, size, &arena);
     sdb__arena_done(&arena);
     return 0;
 }

@@ -145,6 +145,20 @@ def check_restricted_sql(server):
     assert not server.sql("SELECT * FROM log") and not os.path.exists("copy.sdb")
 
 
+def check_settings(server):
+    """A job has the foreign keys of its scheduler, and leaves the pooled connection as it was."""
+    server.sql("CREATE TABLE parent(id INTEGER PRIMARY KEY)")
+    server.sql("CREATE TABLE child(id REFERENCES parent)")
+    orphan = "INSERT INTO child VALUES(1)"
+    for is_on, state in (True, "failed"), (False, "succeeded"):
+        definition = json.dumps({"in": "0s", "max_attempts": 1, "sql": orphan})
+        server.request("POST", "/v1/sql", {"sql": f"SELECT job_schedule('keys', '{definition}')",
+                                           "foreign_keys": is_on})
+        assert ended(server.request, "keys")["state"] == state
+        server.sql(orphan)
+    server.request("DELETE", "/v1/jobs/keys")
+
+
 def check_refusals(server, url):
     for words, definition in [
             ("schedule", {}), ("empty", {"cron": ""}), ("hour", {"cron": "0 24 * * *"}),
@@ -175,6 +189,7 @@ def api(url):
         check_http(server, url)
         check_headers(server, url)
         check_restricted_sql(server)
+        check_settings(server)
         for place in ("test.sdb", f"http://{server.address}"):
             command("add", place, "cli", '{"at": "2190-01-01", "sql": "SELECT 1"}')
             assert "2190-01-01T00:00:00Z" in command("show", place, "cli")
@@ -190,12 +205,14 @@ def api(url):
         assert run(server, "beside", url=f"{url}/204")["successes"] == 1
     with serve(SDB, "--set", "jobs.max_sql_time=5ms") as server:
         assert "5 ms (jobs.max_sql_time)" in ended(server.request, "long")["error"]
-    with serve(SDB, "--set", "jobs.run=off") as server:
+    with serve(SDB, "--set", "jobs.run=off", "--set", "sql.foreign_keys=on") as server:
+        server.request("PUT", "/v1/jobs/keys", {"in": "0s", "sql": "INSERT INTO child VALUES(1)"})
         server.request("POST", "/v1/jobs/sql/run")
         assert "scheduled" in command("show", "test.sdb", "sql")
     # Nor can a client's job read files outside the server.
     assert "warning: job sql failed: " in command("work", "test.sdb")
     assert "failed" in command("show", "test.sdb", "sql")
+    assert "FOREIGN KEY" in command("history", "test.sdb", "keys")
 
 
 def repeated_sql(_: str) -> None:

@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* job_settings.c: writes, reads and applies the settings of a SQL job. See job_settings.h. */
+#include "services/messaging/scheduler/sql/job_settings.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "engine/legacy/behaviors.h"
+#include "engine/text/text_writer.h"
+#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/resolve/real_digits.h"
+
+#define NEEDS "needs="
+#define REPLACES "replaces="
+#define DIGITS "fp_digits="
+#define COMPATIBILITY "compatibility="
+
+enum { NAME_BYTES = 256, COMPATIBILITY_BYTES = 2048 };
+
+#define AT(field) offsetof(struct job_settings, field)
+static const struct job_switch {
+    const char *word;
+    size_t offset;
+} job_switches[] = {
+    {"foreign_keys", AT(pragmas.references)},
+    {"recursive_triggers", AT(pragmas.recursive_triggers)},
+    {"case_sensitive_like", AT(pragmas.exact_like)},
+    {"ignore_check_constraints", AT(pragmas.ignores_checks)},
+    {"legacy_alter_table", AT(renames_alone)}};
+#undef AT
+
+/* Each word turns a feature off. A runner that has turned off a protective one keeps it off. */
+static const struct job_feature {
+    const char *word;
+    sdb_feature feature;
+    bool is_protective;
+} job_features[] = {
+    {"no_triggers", SDB_FEATURE_TRIGGERS, true},
+    {"no_views", SDB_FEATURE_VIEWS, true},
+    {"no_trusted_schema", SDB_FEATURE_TRUSTED_SCHEMA, true},
+    {"no_foreign_key_actions", SDB_FEATURE_FOREIGN_KEY_ACTIONS, true},
+    {"no_quoted_strings", SDB_FEATURE_QUOTED_STRINGS, false},
+    {"sqlite_write_order", SDB_FEATURE_STANDARD_ORDER, false}};
+
+enum {
+    JOB_SWITCHES = sizeof job_switches / sizeof *job_switches,
+    JOB_FEATURES = sizeof job_features / sizeof *job_features
+};
+
+/* ---- words -------------------------------------------------------------------------------- */
+
+static bool take_setting_word(const char **text, sdb_slice *out_word)
+{
+    *text += strspn(*text, " ");
+    *out_word = (sdb_slice){*text, strcspn(*text, " ")};
+    *text += out_word->size;
+    return out_word->size > 0;
+}
+
+static bool is_setting_word(sdb_slice word, const char *expected)
+{
+    return word.size == strlen(expected) && memcmp(word.data, expected, word.size) == 0;
+}
+
+/* Copies what follows `key` in the word. False: it has another key, or the value is too long. */
+static bool read_setting_value(sdb_slice word, const char *key, char *out, size_t capacity)
+{
+    const size_t size = strlen(key);
+
+    if (word.size < size || word.size - size >= capacity || memcmp(word.data, key, size) != 0)
+        return false;
+    memcpy(out, (const char *)word.data + size, word.size - size);
+    out[word.size - size] = '\0';
+    return true;
+}
+
+static bool is_name_byte(char c)
+{
+    return ascii_is_alnum(c) || c == '_' || (unsigned char)c >= 0x80;
+}
+
+/* It also finds a name in a literal, or that of a column, so it never decides alone. */
+static bool sql_mentions(const char *job_sql, const char *name)
+{
+    const size_t size = strlen(name);
+
+    for (const char *at = job_sql; size && *at; at++)
+        if ((at == job_sql || !is_name_byte(at[-1])) && !ascii_ncasecmp(at, name, size) &&
+            !is_name_byte(at[size]))
+            return true;
+    return false;
+}
+
+/* ---- writing ------------------------------------------------------------------------------ */
+
+static void write_compatibility(struct text_writer *out, uint64_t set)
+{
+    const char *release = sdb__legacy_set_name(set), *separator = " " COMPATIBILITY;
+
+    if (!set) return;
+    if (strcmp(release, "custom") != 0) {
+        sdb__write_format(out, "%s%s", separator, release);
+        return;
+    }
+    for (unsigned i = 0; i < LEGACY_BEHAVIOR_COUNT; i++) {
+        if (!legacy_has(set, i)) continue;
+        sdb__write_format(out, "%s%s", separator, sdb__legacy_name(i));
+        separator = ",";
+    }
+}
+
+static void write_job_settings(struct text_writer *out, const struct job_settings *settings)
+{
+    for (size_t i = 0; i < JOB_SWITCHES; i++)
+        if (*(const bool *)((const char *)settings + job_switches[i].offset))
+            sdb__write_format(out, " %s", job_switches[i].word);
+    for (size_t i = 0; i < JOB_FEATURES; i++)
+        if (settings->pragmas.disabled & 1u << job_features[i].feature)
+            sdb__write_format(out, " %s", job_features[i].word);
+    if (settings->pragmas.real_digits)
+        sdb__write_format(out, " " DIGITS "%d", settings->pragmas.real_digits);
+    write_compatibility(out, settings->pragmas.legacy);
+}
+
+static sdb_status finish_job_settings(struct text_writer *out, const char **out_text)
+{
+    sdb__write_bytes(out, "", 1);
+    if (out->failed) return SDB_NOMEM;
+    *out_text = (const char *)out->buffer.data + (out->buffer.size > 1);
+    return SDB_OK;
+}
+
+sdb_status sdb__job_settings_write(const struct job_settings *settings, struct arena *arena,
+                                   const char **out_text)
+{
+    struct text_writer out = {.arena = arena};
+
+    write_job_settings(&out, settings);
+    return finish_job_settings(&out, out_text);
+}
+
+static void write_defined_name(struct text_writer *out, const char *key, const char *name,
+                               const char *job_sql)
+{
+    if (!strchr(name, ' ') && strlen(name) < NAME_BYTES && sql_mentions(job_sql, name))
+        sdb__write_format(out, " %s%s", key, name);
+}
+
+/* Each connection has its own counters of changes, however it implements their functions. */
+static bool replaces_builtin(const char *name)
+{
+    bool exists;
+
+    (void)sdb__function_find(NULL, name, 0, &exists);
+    return exists && sdb__name_compare(name, "changes") != 0 &&
+           sdb__name_compare(name, "total_changes") != 0;
+}
+
+static void write_defined_names(struct text_writer *out, const sdb_sql *sql, const char *job_sql)
+{
+    static const char collation[] = "collate ";
+    const char *name;
+
+    for (const struct own_function *f = sql->functions; f; f = f->next) {
+        if (f->removed) continue;
+        name = f->own.name;
+        if (!strncmp(name, collation, sizeof collation - 1))
+            write_defined_name(out, NEEDS, name + sizeof collation - 1, job_sql);
+        else if (sql_mentions(job_sql, name))
+            write_defined_name(out, replaces_builtin(name) ? REPLACES : NEEDS, name, job_sql);
+    }
+    for (unsigned i = 0; sql->methods.registrations && (name = sdb__method_name(sql, i)); i++)
+        write_defined_name(out, NEEDS, name, job_sql);
+}
+
+sdb_status sdb__job_settings_describe(const sdb_sql *sql, const char *job_sql, struct arena *arena,
+                                      const char **out_text)
+{
+    struct job_settings settings = job_settings_of(sql);
+    struct text_writer out = {.arena = arena};
+
+    /* A client of a server, which cannot turn off checks, may have created the trigger. */
+    if (sql->trigger_depth) settings.pragmas.ignores_checks = false;
+    write_job_settings(&out, &settings);
+    write_defined_names(&out, sql, job_sql);
+    return finish_job_settings(&out, out_text);
+}
+
+/* ---- reading ------------------------------------------------------------------------------ */
+
+static bool read_digits(sdb_slice word, struct job_settings *settings)
+{
+    for (int digits = REAL_DIGITS_MIN; digits <= REAL_DIGITS_MAX; digits++) {
+        char expected[sizeof DIGITS + 12];
+
+        (void)snprintf(expected, sizeof expected, DIGITS "%d", digits);
+        if (!is_setting_word(word, expected)) continue;
+        settings->pragmas.real_digits = digits == REAL_DIGITS_DEFAULT ? 0 : (uint8_t)digits;
+        return true;
+    }
+    return false;
+}
+
+static bool read_setting_word(sdb_slice word, struct job_settings *settings)
+{
+    char value[COMPATIBILITY_BYTES];
+
+    for (size_t i = 0; i < JOB_SWITCHES; i++) {
+        if (!is_setting_word(word, job_switches[i].word)) continue;
+        *(bool *)((char *)settings + job_switches[i].offset) = true;
+        return true;
+    }
+    for (size_t i = 0; i < JOB_FEATURES; i++) {
+        if (!is_setting_word(word, job_features[i].word)) continue;
+        settings->pragmas.disabled |= 1u << job_features[i].feature;
+        return true;
+    }
+    if (read_setting_value(word, COMPATIBILITY, value, sizeof value))
+        return sdb__legacy_parse("compatibility", value, &settings->pragmas.legacy) == SDB_OK;
+    return read_setting_value(word, NEEDS, value, NAME_BYTES) ||
+           read_setting_value(word, REPLACES, value, NAME_BYTES) || read_digits(word, settings);
+}
+
+sdb_status sdb__job_settings_read(const char *text, struct job_settings *settings)
+{
+    for (size_t i = 0; i < JOB_SWITCHES; i++)
+        *(bool *)((char *)settings + job_switches[i].offset) = false;
+    for (size_t i = 0; i < JOB_FEATURES; i++)
+        if (!job_features[i].is_protective)
+            settings->pragmas.disabled &= ~(1u << job_features[i].feature);
+    settings->pragmas.has_set_references = true;
+    settings->pragmas.real_digits = 0;
+    settings->pragmas.legacy = 0;
+    for (sdb_slice word; take_setting_word(&text, &word);)
+        if (!read_setting_word(word, settings))
+            return FAIL(SDB_INVALID, "this release does not know the setting %.*s",
+                        (int)(word.size < 80 ? word.size : 80), (const char *)word.data);
+    return SDB_OK;
+}
+
+void sdb__job_settings_apply(sdb_sql *sql, const struct job_settings *settings)
+{
+    struct sql_pragmas pragmas = settings->pragmas;
+
+    if (!pragmas.has_set_references) pragmas.references = sql->is_standard;
+    sql->pragmas.has_set_references = pragmas.has_set_references; /* no plan depends on it */
+    if (memcmp(&sql->pragmas, &pragmas, sizeof pragmas) != 0) session_expire_plans(sql);
+    sql->pragmas = pragmas;
+    sql->renames_alone = settings->renames_alone;
+}
+
+/* ---- the program's own names -------------------------------------------------------------- */
+
+static bool defines_function(const sdb_sql *sql, const char *name)
+{
+    for (const struct own_function *f = sql->functions; f; f = f->next)
+        if (!f->removed && sdb__name_compare(f->own.name, name) == 0) return true;
+    return false;
+}
+
+sdb_status sdb__job_settings_check_replaced(const char *text, const sdb_sql *sql)
+{
+    char name[NAME_BYTES];
+
+    for (sdb_slice word; take_setting_word(&text, &word);)
+        if (read_setting_value(word, REPLACES, name, sizeof name) && !defines_function(sql, name))
+            return FAIL(SDB_INVALID, "the job needs the program's own %s()", name);
+    return SDB_OK;
+}
+
+bool sdb__job_settings_explain(const char *text, const char *job_sql, const char *error)
+{
+    static const char *const kinds[] = {
+        "no such function: ", "no such collation sequence: ", "no such module: "};
+    const char *cause = strstr(error, "no such "); /* it may follow a position */
+    const char *start = cause ? strstr(cause, ": ") : NULL;
+    char missing[NAME_BYTES], name[NAME_BYTES];
+
+    if (!start) return false;
+    start += 2;
+    (void)snprintf(missing, sizeof missing, "%.*s", (int)strcspn(start, "; \n"), start);
+    for (sdb_slice word; take_setting_word(&text, &word);)
+        if (read_setting_value(word, NEEDS, name, sizeof name) && !sdb__name_compare(name, missing))
+            return true;
+    /* A name that is not in the job's SQL is in a trigger, a view, an index or a table. */
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (!strncmp(cause, kinds[i], strlen(kinds[i]))) return !sql_mentions(job_sql, missing);
+    return false;
+}

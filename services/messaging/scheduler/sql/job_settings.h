@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * job_settings.h: the settings of a connection that change what a job's SQL does.
+ *
+ * They are stored with the job as text (docs/format/scheduler.md), and are in effect on the
+ * runner's connection for one attempt. The text has no word for a right, such as access to files or
+ * to the schema table, and cannot lift a restriction of the runner's connection.
+ */
+#ifndef SDB_SERVICES_MESSAGING_SCHEDULER_SQL_JOB_SETTINGS_H
+#define SDB_SERVICES_MESSAGING_SCHEDULER_SQL_JOB_SETTINGS_H
+
+#include "sql-lite-frontend/schema/connection.h"
+
+struct job_settings {
+    struct sql_pragmas pragmas;
+    bool renames_alone;
+};
+
+static inline struct job_settings job_settings_of(const sdb_sql *sql)
+{
+    return (struct job_settings){sql->pragmas, sql->renames_alone};
+}
+
+/* The text of the settings, in the arena. */
+sdb_status sdb__job_settings_write(const struct job_settings *settings, struct arena *arena,
+                                   const char **out_text);
+/* The same for a connection, with the names that `job_sql` uses and that the program defined. */
+sdb_status sdb__job_settings_describe(const sdb_sql *sql, const char *job_sql, struct arena *arena,
+                                      const char **out_text);
+/* Changes a runner's settings into the job's. SDB_INVALID: the text has an unknown word. */
+sdb_status sdb__job_settings_read(const char *text, struct job_settings *settings);
+/* Outside a transaction. It changes nothing of the database, or of its other connections. */
+void sdb__job_settings_apply(sdb_sql *sql, const struct job_settings *settings);
+
+/* SDB_INVALID: the program had replaced a built-in function of the job's SQL, and `sql` has not. */
+sdb_status sdb__job_settings_check_replaced(const char *text, const sdb_sql *sql);
+/* Whether an error says that a name is missing which a program defines, and is not misspelled. */
+bool sdb__job_settings_explain(const char *text, const char *job_sql, const char *error);
+
+#endif
