@@ -85,6 +85,8 @@ declare class Connection {
   /** Opens or creates a queue. Giving any setting replaces all of them. */
   queue(name: string, options: Database.QueueOptions & Text): Database.Queue<string>;
   queue(name: string, options?: Database.QueueOptions & Binary): Database.Queue;
+  /** The database's scheduled jobs. */
+  readonly jobs: Database.Jobs;
   /** Opens or creates a topic. Giving any setting replaces all of them. */
   topic(name: string, options: Database.TopicOptions & Text): Database.Topic<string>;
   topic(name: string, options?: Database.TopicOptions & Binary): Database.Topic;
@@ -577,6 +579,132 @@ declare namespace Database {
       | 'propertiesSet' | 'labelsAdded' | 'labelsRemoved' | 'indexesCreated' | 'indexesDropped',
       number>;
   };
+
+  // ---- scheduled jobs
+
+  /** Give one of `sql`, `callback` and `queue`. Without a schedule, the job is due now. */
+  interface JobDefinition {
+    /** It can use :payload, and runs under the settings that the connection has now. */
+    sql?: string;
+    /** A name among the callbacks of a runner. */
+    callback?: string;
+    /** An existing queue, which gets the payload. */
+    queue?: string;
+    /** Anything but a string is stored as JSON. */
+    payload?: unknown;
+    delay?: number;
+    at?: Date | number;
+    every?: number;
+    cron?: string;
+    /** Of `cron`; UTC. */
+    timeZone?: string;
+    until?: Date | number;
+    /** Of an attempt; 30 s. */
+    timeout?: number;
+    /** Of an occurrence; 5. */
+    maxAttempts?: number;
+    /** The first pause after a failure, which doubles up to `maxRetry`; 1 s and 15 minutes. */
+    retry?: number;
+    maxRetry?: number;
+    misfire?: 'once' | 'skip' | 'all';
+    grace?: number;
+    retention?: number;
+  }
+
+  type JobOutcome = 'succeeded' | 'failed' | 'skipped';
+
+  interface JobInfo {
+    name: string;
+    state: 'scheduled' | 'running' | 'retrying' | 'paused' | JobOutcome;
+    kind: 'sql' | 'queue' | 'http' | 'callback';
+    target: string;
+    payload: string;
+    nextRun: Date | null;
+    lastRun: Date | null;
+    successes: number;
+    failures: number;
+    error: string | null;
+  }
+
+  interface JobAttempt {
+    scheduled: Date;
+    started: Date | null;
+    ended: Date;
+    attempt: number;
+    outcome: JobOutcome;
+    message: string | null;
+  }
+
+  /** The argument of a job's function. */
+  interface JobCall {
+    readonly db: Database;
+    readonly name: string;
+    readonly callback: string;
+    readonly payload: string;
+    /** The same in all attempts of an occurrence. */
+    readonly key: string;
+    readonly attempt: number;
+    /** Greater in each later attempt. */
+    readonly fence: number;
+    readonly scheduled: Date;
+    /** After it, another runner may start the next attempt. */
+    readonly deadline: Date;
+    /** Aborted at the deadline, and when the database closes. */
+    readonly signal: AbortSignal;
+    /** The payload, parsed as JSON. */
+    json<T = any>(): T;
+    /** As transactionAsync(). Its writes commit with the job's success, exactly once. */
+    transaction<T>(body: (db: Database) => T | Promise<T>): Promise<T>;
+    /** Records the success in the caller's open transaction. Throws if the attempt is over. */
+    complete(): void;
+    completeAsync(): Promise<void>;
+  }
+
+  type JobCallbacks = Record<string, (job: JobCall) => unknown>;
+
+  interface JobRunnerOptions {
+    /** How many jobs run at a time; 1, at most 64. */
+    concurrency?: number;
+    /** Gets failures and warnings, in place of process.emitWarning(). */
+    onError?: (error: Error) => void;
+    /** Whether SIGTERM and SIGINT stop the runner before they end the process; true. */
+    signals?: boolean;
+  }
+
+  interface JobRunner {
+    /** Starts no more jobs, and waits for those that are running, at most for their timeouts. */
+    stop(): Promise<void>;
+    /** Resolves when the runner has stopped. */
+    wait(): Promise<void>;
+  }
+
+  interface Jobs {
+    /** Creates or replaces a job. Returns the time of its next run. */
+    schedule(name: string, job: JobDefinition): Date | null;
+    scheduleAsync(name: string, job: JobDefinition & { signal?: AbortSignal }):
+      Promise<Date | null>;
+    /** Returns whether the job existed. */
+    delete(name: string): boolean;
+    deleteAsync(name: string, signal?: AbortSignal): Promise<boolean>;
+    pause(name: string): void;
+    pauseAsync(name: string, signal?: AbortSignal): Promise<void>;
+    resume(name: string): void;
+    resumeAsync(name: string, signal?: AbortSignal): Promise<void>;
+    /** Makes a waiting retry or one-off job due. Any other job gets one extra occurrence. */
+    runNow(name: string): void;
+    runNowAsync(name: string, signal?: AbortSignal): Promise<void>;
+    get(name: string): JobInfo | undefined;
+    getAsync(name: string, signal?: AbortSignal): Promise<JobInfo | undefined>;
+    list(): JobInfo[];
+    listAsync(signal?: AbortSignal): Promise<JobInfo[]>;
+    /** The last 100 attempts, newest first. */
+    history(name: string): JobAttempt[];
+    historyAsync(name: string, signal?: AbortSignal): Promise<JobAttempt[]>;
+    /** Runs SQL jobs, queue jobs and those of `callbacks`. It keeps the process alive. */
+    start(callbacks?: JobCallbacks, options?: JobRunnerOptions): JobRunner;
+    /** Runs such jobs until none is due. */
+    work(callbacks?: JobCallbacks, options?: JobRunnerOptions): Promise<void>;
+  }
 
   // ---- queues
 

@@ -69,6 +69,34 @@ class Connection extends Session {
   /** @type {Set<{expire(): void}>} The others: asynchronous, and begun outside a transaction. */
   snapshotIterators = new Set();
 
+  /** @type {Map<string, (target: Connection) => void>} Its names for SQL, the latest last. */
+  #definitions = new Map();
+  /** @type {Set<() => void>} Called when it has closed. */
+  closeListeners = new Set();
+
+  /**
+   * Defines a name for SQL, in a way that the clones of a job runner can repeat.
+   * @param {string} key @param {(target: Connection) => unknown} define
+   */
+  define(key, define) {
+    const { bigints } = this;
+    define(this);
+    this.#definitions.delete(key);
+    this.#definitions.set(key, target => {
+      target.bigints = bigints;
+      define(target);
+    });
+  }
+
+  /** Repeats the definitions that this clone lacks. @param {Connection} original */
+  copyDefinitions(original) {
+    for (const [key, define] of original.#definitions) {
+      if (this.#definitions.get(key) === define) continue;
+      this.#definitions.set(key, define);
+      define(this);
+    }
+  }
+
   checkOpen() {
     if (!this.isOpen) throw new TypeError(CLOSED);
   }
@@ -300,6 +328,12 @@ class Connection extends Session {
     return clone;
   }
 
+  /** Lets a clone stay open after its original has closed. */
+  detach() {
+    if (this.#original) this.#original.#clones.delete(this);
+    this.#original = null;
+  }
+
   /** Rejects a clone's job now, and closes it when its thread is idle. */
   closeSoon(/** @type {unknown} */ reason = new TypeError(CLOSED)) {
     const { job } = this;
@@ -343,6 +377,7 @@ class Connection extends Session {
     }
     this.disconnect(reason);
     this.ownership.close();
+    for (const listener of this.closeListeners) listener();
   }
 }
 

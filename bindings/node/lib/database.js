@@ -14,6 +14,7 @@ const { Connection } = require('./connection');
 const { encodeCypher, readCypherResult } = require('./cypher');
 const { effectsOf } = require('./effects');
 const { defineAggregate, defineScalar } = require('./functions');
+const { Jobs } = require('./jobs');
 const { Keyspace, keyspaceNames } = require('./keyspace');
 const { middleware } = require('./middleware');
 const { Op } = require('./native');
@@ -221,28 +222,35 @@ class Database {
   /** @param {unknown} name @param {unknown} options @param {unknown} [fn] */
   function(name, options, fn) {
     if (typeof options === 'function') [options, fn] = [null, options];
-    defineScalar(this[CONNECTION], name, check.options(options),
-      check.synchronous(fn, 'the last argument'));
+    const given = check.options(options), scalar = check.synchronous(fn, 'the last argument');
+    this[CONNECTION].define(`function ${String(name)} ${given.varargs ? '' : scalar.length}`,
+      target => defineScalar(target, name, given, scalar));
     return this;
   }
 
   /** @param {unknown} name @param {unknown} options */
   aggregate(name, options) {
-    defineAggregate(this[CONNECTION], name, check.options(options));
+    const given = check.options(options);
+    const arity = given.varargs ? '' : /** @type {Function} */ (given.step)?.length;
+    this[CONNECTION].define(`aggregate ${String(name)} ${arity}`,
+      target => defineAggregate(target, name, given));
     return this;
   }
 
   /** @param {unknown} name @param {unknown} definition */
   table(name, definition) {
-    defineTable(this[CONNECTION], name, definition);
+    this[CONNECTION].define(`table ${String(name)}`,
+      target => defineTable(target, name, definition));
     return this;
   }
 
   /** @param {unknown} file @param {unknown} [entryPoint] */
   loadExtension(file, entryPoint) {
     this[CONNECTION].checkNotIterating();
-    this[CONNECTION].call(Op.loadExtension, check.string(file, 'the path'),
-      check.optional(check.string, entryPoint, 'the entry point'));
+    const values = [check.string(file, 'the path'),
+      check.optional(check.string, entryPoint, 'the entry point')];
+    this[CONNECTION].define(`extension ${values}`,
+      target => target.callWith(Op.loadExtension, values));
     return this;
   }
 
@@ -333,6 +341,10 @@ class Database {
   /** @param {unknown} name @param {unknown} [options] */
   queue(name, options) {
     return new Queue(this[CONNECTION], name, options);
+  }
+
+  get jobs() {
+    return new Jobs(this, this[CONNECTION]);
   }
 
   /** @param {unknown} name @param {unknown} [options] */

@@ -3,6 +3,7 @@
 #include "bindings/node/src/node_dispatch.h"
 
 #include <assert.h>
+#include <sdb/connection.h>
 #include <stdlib.h>
 
 #include "services/messaging/queue/store/queue_watch.h"
@@ -25,6 +26,8 @@ static sdb_status clone_session(struct session *s, struct wire_reader *in)
     if (s->is_reader && bridge_reader_is_stale(s->db)) return session_fail(s, BRIDGE_NEEDS_MAIN);
     PROPAGATE(session_check(s, bridge_clone(s->db, take_string(in), &clone->session.db)));
     session_attach(&clone->session);
+    (void)sdb_sql_feature(clone->session.sql, SDB_FEATURE_TRUSTED_SCHEMA,
+                          sdb_sql_feature(s->sql, SDB_FEATURE_TRUSTED_SCHEMA, -1));
     return SDB_OK;
 }
 
@@ -55,7 +58,7 @@ void dispatch_init(void)
         database_operations, statement_operations, function_operations, table_operations,
         keyspace_operations, document_operations, cypher_operations, queue_operations,
         history_operations, topic_operations, bucket_operations, link_operations,
-        tuple_operations, NULL,
+        tuple_operations, job_operations, NULL,
     };
     size_t count = 0;
 

@@ -86,7 +86,7 @@ struct operation {
 extern const struct operation database_operations[], statement_operations[],
     function_operations[], table_operations[], keyspace_operations[], document_operations[],
     cypher_operations[], queue_operations[], history_operations[], topic_operations[],
-    bucket_operations[], tuple_operations[];
+    bucket_operations[], tuple_operations[], job_operations[];
 
 /* Makes the session ready for requests, once `db` is open. */
 void session_attach(struct session *s);

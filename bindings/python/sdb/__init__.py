@@ -45,6 +45,9 @@ from ._errors import (
 )
 from ._extended_json import ObjectId as ObjectId
 from ._frames import Batch as Batch
+from ._job_call import JobCall as JobCall
+from ._job_runner import JobRunner as JobRunner
+from ._job_table import JobAttempt as JobAttempt, JobInfo as JobInfo, Jobs as Jobs
 from ._key_cursor import KeyCursor as KeyCursor
 from ._keyspace import Keyspace as Keyspace
 from ._native import (

@@ -15,6 +15,8 @@ from ._bucket import Bucket
 from ._changes import ChangeStream
 from ._collection import Collection
 from ._cypher import CypherResult
+from ._definitions import Defining
+from ._job_table import Jobs
 from ._keyspace import Keyspace
 from ._queue import Queue
 from ._retries import Retries
@@ -40,7 +42,7 @@ class BackupResult(NamedTuple):
     reused_bytes: int
 
 
-class Connection(_native.Connection):
+class Connection(Defining):
     """A connection to a database, from connect()."""
 
     Warning = _errors.Warning
@@ -57,6 +59,7 @@ class Connection(_native.Connection):
     _isolation_level: str | None = ""
     _autocommit: int = LEGACY_TRANSACTION_CONTROL
     _is_managed = False
+    _job_runners: tuple[Any, ...] = ()
     _writers: Writers | None = None  # until a task writes
 
     def __init__(
@@ -583,6 +586,19 @@ class Connection(_native.Connection):
         """Open or create a bucket of objects, and change the settings that are given."""
         return Bucket(self, name, versioning=versioning, storage=storage)
 
+    @property
+    def jobs(self) -> Jobs:
+        """The database's scheduled jobs."""
+        return Jobs(self)
+
+    def close(self) -> None:
+        """Close the connection, after its job runners have stopped."""
+        if self._job_runners and self._is_usable:
+            self._end("ROLLBACK")  # a job may be waiting for the write lock
+        for runner in self._job_runners:
+            runner.stop()
+        super().close()
+
     # ---- data frames ----
 
     def register(self, name: str, data: Any) -> None:
@@ -609,30 +625,6 @@ class Connection(_native.Connection):
             return _native.arrow_insert(self, table, stream, create, columnar)
 
     # ---- the rest of sqlite3's interface ----
-
-    def create_function(
-        self, name: str, narg: int, func: Callable[..., Any] | None, *, deterministic: bool = False
-    ) -> None:
-        """Define an SQL function of `narg` arguments, or of any number for -1. None removes it."""
-        _native.create_function(self, "scalar", name, narg, synchronous(func), deterministic)
-
-    def create_aggregate(
-        self, name: str, n_arg: int, aggregate_class: Callable[[], Any] | None
-    ) -> None:
-        """Define an aggregate from a class with the methods step and finalize."""
-        synchronous(getattr(aggregate_class, "step", None))
-        _native.create_function(self, "aggregate", name, n_arg, aggregate_class, False)
-
-    def create_window_function(
-        self, name: str, num_params: int, aggregate_class: Callable[[], Any] | None, /
-    ) -> None:
-        """Define a window function from a class with step, inverse, value and finalize."""
-        synchronous(getattr(aggregate_class, "step", None))
-        _native.create_function(self, "window", name, num_params, aggregate_class, False)
-
-    def create_collation(self, name: str, callback: Callable[[str, str], int] | None, /) -> None:
-        """Define a collation from a function that returns a negative, zero or positive integer."""
-        _native.create_collation(self, name, synchronous(callback))
 
     def set_authorizer(self, authorizer_callback: Callable[..., int] | None) -> None:
         """Have callback(action, what, detail, database, trigger) allow or deny each SQL access."""

@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 import sdb
 
 from . import _frame_names, _tasks
+from ._async_jobs import JobCall, JobRunner, Jobs
 from ._async_objects import Call, Cursor, Proxy, Queue, check_row_factory, is_query
 from ._connection import Path
 from ._jobs import Job
@@ -23,7 +24,7 @@ from ._retries import Retries
 from ._values import Duration, check_range
 from ._worker import Worker
 
-__all__ = ["Connection", "Cursor", "Queue", "connect"]
+__all__ = ["Connection", "Cursor", "JobCall", "JobRunner", "Jobs", "Queue", "connect"]
 
 T = TypeVar("T")
 
@@ -34,7 +35,16 @@ class Connection(Proxy):
     Outside transaction(), each call commits. Leaving `async with` closes the connection.
     """
 
-    __slots__ = ()
+    __slots__ = ("_job_runners",)
+
+    def __init__(self, worker: Worker, target: sdb.Connection) -> None:
+        super().__init__(worker, target)
+        self._job_runners: set[JobRunner] = set()
+
+    @property
+    def jobs(self) -> Jobs:
+        """The database's scheduled jobs."""
+        return Jobs(self)
 
     @property
     def in_transaction(self) -> bool:
@@ -130,7 +140,9 @@ class Connection(Proxy):
         self._worker.interrupt()
 
     async def close(self) -> None:
-        """Close the connection, after the calls and transactions that are ahead in line."""
+        """Close the connection, after its jobs, and the calls and transactions ahead in line."""
+        for runner in list(self._job_runners):
+            await runner.stop()
         await self._worker.close()
 
 

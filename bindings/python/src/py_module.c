@@ -86,7 +86,8 @@ static bool fill_module(PyObject *self)
         arrow_functions,    blob_functions,     callback_functions, copy_functions,
         cypher_functions,   document_functions, function_functions, queue_functions,
         range_functions,    exit_functions,     snapshot_functions, storage_functions,
-        watcher_functions,  reader_functions,   tuple_functions,    NULL};
+        watcher_functions,  reader_functions,   tuple_functions,    job_functions,
+        NULL};
 
     for (size_t i = 0; tables[i]; i++)
         if (PyModule_AddFunctions(self, tables[i]) < 0) return false;
