@@ -2,13 +2,14 @@
 """Finds the clauses of the CREATE statements in sqlite_schema, which no PRAGMA reports."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 _TOKEN = re.compile(
     r"""(?P<comment>--[^\n]*|/\*.*?(?:\*/|\Z))
       | (?:'[^']*'?)+ | (?:"[^"]*"?)+ | (?:`[^`]*`?)+ | \[[^]]*]? | [\w$\x80-\U0010ffff]+ | \S""",
     re.DOTALL | re.VERBOSE,
 )
+_CALL = re.compile(r"\s*\(")
 
 
 def _outer_tokens(sql: str) -> Iterator[re.Match[str]]:
@@ -57,9 +58,46 @@ def index_parameters(sql: str) -> str | None:
     return parameters[1:-1] if is_with else None
 
 
+def index_condition(sql: str) -> str | None:
+    """Return the text after the WHERE of a partial index."""
+    tail = split(sql)[2]
+    where = next((token for token in _outer_tokens(tail) if token[0].upper() == "WHERE"), None)
+    return tail[where.end() :].strip() if where else None
+
+
+def without_comments(sql: str) -> str:
+    return _TOKEN.sub(lambda token: " " if token["comment"] else token[0], sql)
+
+
+def split_list(sql: str) -> list[str]:
+    """Return the items between the commas that are outside parentheses, without comments."""
+    sql = without_comments(sql)
+    commas = [token.start() for token in _outer_tokens(sql) if token[0] == ","]
+    items = (sql[start + 1 : end] for start, end in zip([-1, *commas], [*commas, len(sql)]))
+    return [item.strip() for item in items if item.strip()]
+
+
 def table_options(sql: str) -> list[str]:
     """Return the options that follow a table's columns, without comments."""
-    tail = _TOKEN.sub(lambda token: " " if token["comment"] else token[0], split(sql)[2])
-    commas = [token.start() for token in _outer_tokens(tail) if token[0] == ","]
-    options = (tail[start + 1 : end] for start, end in zip([-1, *commas], [*commas, len(tail)]))
-    return [option.strip() for option in options if option.strip()]
+    return split_list(split(sql)[2])
+
+
+def _column_tokens(sql: str, columns: Iterable[str]) -> Iterator[tuple[re.Match[str], str]]:
+    """Yield each token of an expression that names one of the columns, with that column."""
+    by_name = {column.lower(): column for column in columns}
+    for token, text in zip(_TOKEN.finditer(sql), tokens(sql)):
+        if text.lower() in by_name and not _CALL.match(sql, token.end()):
+            yield token, by_name[text.lower()]
+
+
+def columns_in(sql: str, columns: Iterable[str]) -> list[str]:
+    """Return the columns that a list of expressions uses, in the order of their first use."""
+    return list(dict.fromkeys(column for _, column in _column_tokens(sql, columns)))
+
+
+def rename_columns(sql: str, names: Mapping[str, str]) -> str:
+    """Return a list of expressions with the new names of columns."""
+    for token, column in reversed(list(_column_tokens(sql, names))):
+        quoted = '"' + names[column].replace('"', '""') + '"'
+        sql = sql[: token.start()] + quoted + sql[token.end() :]
+    return sql

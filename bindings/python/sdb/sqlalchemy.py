@@ -12,12 +12,22 @@ from typing import Any
 
 from sqlalchemy import Index, Table, engine, pool, types
 from sqlalchemy.dialects import registry
-from sqlalchemy.dialects.sqlite.base import DATETIME, TIME, SQLiteDDLCompiler
+from sqlalchemy.dialects.sqlite.base import DATETIME, TIME, SQLiteCompiler, SQLiteDDLCompiler
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 
 import sdb
 
-from . import _ddl, _values
+from . import _ddl, _sqlalchemy_vectors, _values, _vector_columns
+from ._search_index import Definition
+from ._sqlalchemy_search import FullTextIndex, VectorIndex, index_arguments, match, rank
+from ._sqlalchemy_vectors import BIT, HALFVEC, INT8VEC, VECTOR, RawVector
+
+Vector = VECTOR  # pgvector has both names
+
+__all__ = [
+    "BIT", "HALFVEC", "INT8VEC", "INTERVAL", "TIMESTAMPTZ", "UUID", "VECTOR", "Dialect",
+    "FullTextIndex", "Nested", "RawVector", "Vector", "VectorIndex", "match", "rank",
+]
 
 _SQLITE_TYPES = SQLiteDialect_pysqlite.colspecs
 _HAS_SQLITE_STRICT = "strict" in dict(SQLiteDialect_pysqlite.construct_arguments)[Table]
@@ -144,6 +154,28 @@ class _DialectName:
         return "sqlite"
 
 
+class _Compiler(SQLiteCompiler):
+    def order_by_clause(self, select: Any, **keywords: Any) -> str:
+        """SQLite sorts NULL first, which would make the rows without a vector the nearest."""
+        terms = select._order_by_clauses
+        is_distance = [_sqlalchemy_vectors.is_nearest_first(term, select) for term in terms]
+        if not any(is_distance):
+            return str(super().order_by_clause(select, **keywords))
+        return " ORDER BY " + ", ".join(
+            self.process(term, **keywords) + (" NULLS LAST" if last else "")
+            for term, last in zip(terms, is_distance)
+        )
+
+    def limit_clause(self, select: Any, **keywords: Any) -> str:
+        """The planner weighs a vector index by the LIMIT, and assumes that a parameter is large."""
+        terms = select._order_by_clauses
+        if terms and _sqlalchemy_vectors.is_nearest_first(terms[0], select):
+            bounds = select._limit_clause, select._offset_clause
+            keywords["literal_execute"] = all(
+                bound is None or select._simple_int_clause(bound) for bound in bounds)
+        return str(super().limit_clause(select, **keywords))
+
+
 class _DDLCompiler(SQLiteDDLCompiler):
     def post_create_table(self, table: Any) -> str:
         standard: str = super().post_create_table(table)
@@ -166,6 +198,8 @@ class _DDLCompiler(SQLiteDDLCompiler):
         options = create.element.dialect_options["sdb"]
         if options["using"]:
             head += f"USING {self.preparer.quote(options['using'])} "
+        if options["keys"]:
+            keys = f"({options['keys']})"
         if options["with"]:
             keys += f" WITH ({options['with']})"
         return head + keys + tail
@@ -187,9 +221,12 @@ class Dialect(SQLiteDialect_pysqlite):
         "TIMESTAMPTZ": TIMESTAMPTZ, "TIMESTAMP WITH TIME ZONE": TIMESTAMPTZ, "BYTEA": types.BLOB,
         "SERIAL": types.INTEGER, "BIGSERIAL": types.INTEGER, "SMALLSERIAL": types.INTEGER,
     }
+    statement_compiler = _Compiler
     ddl_compiler = _DDLCompiler
     # The arguments that begin with sdb_. Those with sqlite_ stay with SQLite's dialect.
-    construct_arguments = [(Table, {"options": None}), (Index, {"using": None, "with": None})]
+    construct_arguments = [
+        (Table, {"options": None}), (Index, {"using": None, "keys": None, "with": None}),
+    ]
 
     @classmethod
     def import_dbapi(cls) -> ModuleType:
@@ -274,9 +311,26 @@ class Dialect(SQLiteDialect_pysqlite):
         return sorted({*names} - {*self.get_materialized_view_names(connection, schema)})
 
     def _resolve_type_affinity(self, declared: str) -> Any:
-        if _NESTED_TYPE.fullmatch(declared):
+        vector = _vector_columns.parse_type(declared)
+        if _NESTED_TYPE.fullmatch(declared) or (vector and vector.is_number_in_plain_table):
             return types.NullType()  # get_columns() asks for the exact type
+        if vector:
+            return _sqlalchemy_vectors.reflect(vector)
         return super()._resolve_type_affinity(declared)
+
+    def _numbers_or_vectors(
+        self, connection: Any, table_name: str, schema: str | None
+    ) -> dict[str, Any]:
+        """Return the types of columns such as BIT(8), which are vectors only in a strict table."""
+        found = {}
+        for row in self._get_table_pragma(connection, "table_xinfo", table_name, schema):
+            vector = _vector_columns.parse_type(row[2])
+            if vector and vector.is_number_in_plain_table:
+                listed = self._get_table_pragma(connection, "table_list", table_name, schema)
+                is_strict = listed and listed[0][5]
+                found[row[1]] = (_sqlalchemy_vectors.reflect(vector) if is_strict
+                                 else super()._resolve_type_affinity(row[2].upper()))
+        return found
 
     def get_columns(
         self, connection: Any, table_name: str, schema: str | None = None, **kw: Any
@@ -284,6 +338,10 @@ class Dialect(SQLiteDialect_pysqlite):
         """Add the types that SQLite's PRAGMA lacks: lists, structs and a view's expressions."""
         columns = [dict(c) for c in super().get_columns(connection, table_name, schema, **kw)]
         untyped = {c["name"]: c for c in columns if isinstance(c["type"], types.NullType)}
+        if untyped:
+            for name, kind in self._numbers_or_vectors(connection, table_name, schema).items():
+                if name in untyped:
+                    untyped.pop(name)["type"] = kind
         if not untyped or not self._definitions(
             connection, schema, "name = ? COLLATE NOCASE AND (sql LIKE 'CREATE MATERIALIZED VIEW%' "
             "OR sql LIKE 'CREATE % /* sdb:standard */%')", table_name,
@@ -295,6 +353,8 @@ class Dialect(SQLiteDialect_pysqlite):
             if name in untyped and spec:
                 if _NESTED_TYPE.fullmatch(spec):
                     untyped[name]["type"] = Nested(spec)
+                elif vector := _vector_columns.parse_type(spec):
+                    untyped[name]["type"] = _sqlalchemy_vectors.reflect(vector)
                 elif spec.partition("(")[0] in self.ischema_names:
                     untyped[name]["type"] = self._resolve_type_affinity(spec)
         return columns
@@ -319,23 +379,35 @@ class Dialect(SQLiteDialect_pysqlite):
                 own.append(option)
         return {**options, "sdb_options": ", ".join(own)} if own else options
 
+    def get_search_indexes(
+        self, connection: Any, table_name: str, schema: str | None = None
+    ) -> dict[str, Definition]:
+        """Return the definitions of a table's indexes that have a method, by name."""
+        stored = self._definitions(
+            connection, schema, "type = 'index' AND tbl_name = ? COLLATE NOCASE", table_name
+        )
+        return {name: parsed for name, sql in stored.items() if (parsed := Definition.parse(sql))}
+
+    def _get_table_pragma(
+        self, connection: Any, pragma: str, name: str, schema: str | None = None
+    ) -> Any:
+        rows = super()._get_table_pragma(connection, pragma, name, schema=schema)
+        if pragma != "index_list":
+            return rows
+        # get_indexes() adds these. SQLite's dialect would warn of their expressions.
+        own = self.get_search_indexes(connection, name, schema)
+        return [row for row in rows if row[1] not in own]
+
     def get_indexes(
         self, connection: Any, table_name: str, schema: str | None = None, **kw: Any
     ) -> list[dict[str, Any]]:
-        indexes = super().get_indexes(connection, table_name, schema=schema, **kw)
-        definitions = self._definitions(
-            connection, schema, "type = 'index' AND tbl_name = ? COLLATE NOCASE", table_name
-        )
-        return [_with_method(index, definitions.get(index["name"], "")) for index in indexes]
-
-
-def _with_method(index: dict[str, Any], sql: str) -> dict[str, Any]:
-    if not (method := _ddl.method(sql)):
-        return index
-    options = {**index.get("dialect_options", {}), "sdb_using": method}
-    if parameters := _ddl.index_parameters(sql):
-        options["sdb_with"] = parameters
-    return {**index, "dialect_options": options}
+        indexes = list(super().get_indexes(connection, table_name, schema=schema, **kw))
+        for name, definition in self.get_search_indexes(connection, table_name, schema).items():
+            rows = self._get_table_pragma(connection, "table_xinfo", table_name, schema)
+            columns, options = index_arguments(definition, [row[1] for row in rows])
+            indexes.append(
+                {"name": name, "column_names": columns, "unique": 0, "dialect_options": options})
+        return sorted(indexes, key=lambda index: str(index["name"]))
 
 
 # An installed wheel also declares these as entry points.

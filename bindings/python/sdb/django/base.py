@@ -12,13 +12,17 @@ from typing import Any
 
 from django.core.exceptions import ImproperlyConfigured
 from django.db import NotSupportedError
-from django.db.backends.sqlite3 import _functions, base, client, creation, features, introspection
+from django.db.backends.sqlite3 import (
+    _functions, base, client, creation, features, introspection, operations,
+)
 from django.utils.asyncio import async_unsafe
 
 import sdb
 
 from .._ddl import is_other_model
 from .._program import PROGRAM
+from .functions import NearestFirstCompiler
+from .schema import DatabaseSchemaEditor
 
 for _type in "BOOL", "DATE", "TIME", "DATETIME", "TIMESTAMP":
     sdb.register_converter(_type, base.Database.converters[_type])
@@ -66,6 +70,11 @@ class DatabaseFeatures(features.DatabaseFeatures):
     supports_aggregate_order_by_clause = True
 
 
+class DatabaseOperations(operations.DatabaseOperations):
+    def compiler(self, name: str) -> Any:
+        return NearestFirstCompiler if name == "SQLCompiler" else super().compiler(name)
+
+
 class DatabaseIntrospection(introspection.DatabaseIntrospection):
     def get_table_list(self, cursor: Any) -> list[Any]:
         """Omit collections and graphs."""
@@ -110,6 +119,8 @@ class DatabaseWrapper(base.DatabaseWrapper):
     creation_class = DatabaseCreation
     features_class = DatabaseFeatures
     introspection_class = DatabaseIntrospection
+    ops_class = DatabaseOperations
+    SchemaEditorClass = DatabaseSchemaEditor
 
     @async_unsafe
     def get_new_connection(self, options: dict[str, Any]) -> Any:
