@@ -13,7 +13,7 @@ from types import FrameType
 from typing import Any
 
 _GENERATOR_FLAG = 0x20  # CO_GENERATOR; inspect is slow to import
-_POOL_MODULES = ("concurrent.futures.thread", "anyio.", "trio.", "starlette.concurrency")
+_POOL_MODULES = ("concurrent.futures.thread", "anyio.", "starlette.concurrency")
 
 
 def pooled_generator() -> FrameType | None:

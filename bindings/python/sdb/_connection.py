@@ -78,6 +78,7 @@ class Connection(Defining):
         if dialect not in (None, "sqlite", "standard"):
             raise ValueError(f"dialect must be 'sqlite' or 'standard', got {dialect!r}")
         self._init_state()
+        self._turns.has_threads = not check_same_thread
         timeout_ms = int(min(max(timeout, 0) * 1000, 2**31 - 1))
         self._open(
             os.fsencode(database), uri, timeout_ms, check_same_thread, cached_statements,
@@ -235,7 +236,7 @@ class Connection(Defining):
             return self
         if self._writers:
             self._writers.forget_commits()  # they precede the block
-        scope = _tasks.Scope()
+        scope = _tasks.Scope(self._turns.has_threads)
         if scope.owner and not self._owner:
             self._disown()
         self._scopes.append(scope)

@@ -130,11 +130,11 @@ class Owner:
 class Scope:
     """An open `with db:`. It covers its task, or else its pooled generator, or else its thread."""
 
-    def __init__(self) -> None:
+    def __init__(self, has_threads: bool) -> None:
         task = current_task()
         self.owner = Owner(task) if task else None
         self.has_waited = False  # for a message, which makes the block a worker loop
-        self.generator = None if task else pooled_generator()
+        self.generator = pooled_generator() if has_threads and not task else None
         self._thread = threading.get_ident()
 
     def covers_caller(self) -> bool:

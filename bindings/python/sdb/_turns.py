@@ -8,7 +8,7 @@ task, or any thread while a generator that a thread pool has advanced is suspend
 
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING
 
 from ._callers import is_calling, is_suspended, pooled_generator
@@ -29,11 +29,15 @@ class Turns:
     """The open blocks of a connection. Each has one reservation."""
 
     def __init__(self) -> None:
+        self.has_threads = False  # whether threads may share the connection
         self._open: list[_Turn] = []
         self._entering: dict[int, _Turn] = {}  # by thread, until it has its reservation
 
+    def take(self, connection: "Connection") -> AbstractContextManager[None]:
+        return self._take_shared(connection) if self.has_threads else connection._hold()
+
     @contextmanager
-    def take(self, connection: "Connection") -> Iterator[None]:
+    def _take_shared(self, connection: "Connection") -> Iterator[None]:
         turn = _Turn()
         self._entering[turn.thread] = turn
         try:

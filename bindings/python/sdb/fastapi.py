@@ -125,7 +125,7 @@ class _Request:
         worker = await self.begin()
         if not self._session:
             self._session, close = await worker.call(sessions.open, worker.connection)
-            self.resources.push_async_callback(worker.call, close)
+            self.resources.push_async_callback(lambda: worker.call(close))
         return self._session
 
     def _end(self, db: sdb.Connection, commits: bool) -> None:
