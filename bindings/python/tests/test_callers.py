@@ -49,6 +49,17 @@ class PoolTest(DatabaseTest):
         self.call(1, WRITES["send"], self.db)
         self.assertFalse(self.db.in_transaction)
 
+    def test_job_is_scheduled_only_if_the_block_commits(self):
+        for kind, block in BLOCKS.items():
+            for error in KeyError, None:
+                name = kind[0] + ("-undone" if error else "-kept")
+                manager = dependency(self.db, block)
+                self.call(0, manager.__enter__)
+                self.call(1, lambda: self.db.jobs.schedule(name, sql="SELECT 1"))
+                self.call(2, manager.__exit__, error, None, None)
+        self.assertCountEqual([job.name for job in self.db.jobs.list()],
+                              ["w-kept", "t-kept"])
+
     def test_task_joins_the_block_of_a_pool_thread(self):
         async def endpoint():
             jobs.send("a")
