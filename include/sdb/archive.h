@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/archive.h: continuous archiving to an S3-compatible store, restore, and read replicas that
- * follow the archive. docs/replication/archive.md is the manual, and sdb/s3.h lists the errors of
- * the store.
+ * sdb/archive.h: continuous archiving to an S3-compatible store or a folder, restore, and read
+ * replicas that follow the archive. docs/replication/archive.md is the manual, and sdb/s3.h lists
+ * the errors of the store. A URL is s3://BUCKET/PREFIX or file:///PATH, without percent escapes.
  *
  *     sdb_archive_options archive = SDB_ARCHIVE_OPTIONS_INIT;
  *
@@ -52,7 +52,7 @@ typedef enum sdb_archive_mode {
 /* Zero in a field selects its default. Begin with SDB_ARCHIVE_OPTIONS_INIT. */
 typedef struct sdb_archive_options {
     size_t size;              /* sizeof(sdb_archive_options) */
-    const char *url;          /* s3://BUCKET/PREFIX; copied. One prefix holds one database. */
+    const char *url;          /* copied. One prefix or folder holds one database. */
     const sdb_s3_options *s3; /* copied; default: the AWS_* variables */
     sdb_archive_mode mode;
     unsigned interval_ms;      /* between the writer's uploads while it has commits; 400 */
@@ -70,12 +70,19 @@ typedef struct sdb_archive_options {
      */
     uint64_t checkpoint_bytes;
     uint64_t retention_ms; /* every moment of this period stays restorable; 24 hours */
+    /*
+     * Not 0, with SDB_OPEN_SHARED: the file may be open elsewhere. If another handle is its writer,
+     * this one is a standby, and replaces that within `poll_ms` of its close or crash. Otherwise it
+     * becomes the writer. Without this, the open fails with SDB_BUSY in both cases. `mode` must be
+     * WRITE or REPLACE, and the latter applies only if no other handle owns the file.
+     */
+    uint64_t stands_by;
 } sdb_archive_options;
 
 #ifdef __cplusplus
 #define SDB_ARCHIVE_OPTIONS_INIT                                                                   \
     sdb_archive_options{sizeof(sdb_archive_options), nullptr, nullptr, SDB_ARCHIVE_WRITE, 0, 0, 0, \
-                        0, 0, 0, 0}
+                        0, 0, 0, 0, 0}
 #else
 #define SDB_ARCHIVE_OPTIONS_INIT ((sdb_archive_options){.size = sizeof(sdb_archive_options)})
 #endif
@@ -99,9 +106,10 @@ SDB_API SDB_MUST_USE sdb_status sdb_archive_open(const char *path, const sdb_opt
                                                  sdb_db **out_db);
 
 /*
- * On a writer, waits until all commits so far are in the archive. On a replica, waits until all
- * commits that are in the archive now have been applied. SDB_TIMEOUT: the message has the last
- * error, if there was one. SDB_READONLY: the writer is fenced. SDB_INVALID: `db` has no archive.
+ * On a writer or a standby, waits until the archive can restore all commits so far. On a replica,
+ * waits until all commits that are in the archive now have been applied. SDB_TIMEOUT: the message
+ * has the last error, if there was one.
+ * SDB_READONLY: the writer is fenced. SDB_INVALID: `db` has no archive.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_archive_flush(sdb_db *db, unsigned timeout_ms);
 
@@ -121,7 +129,8 @@ typedef enum sdb_archive_role {
     SDB_ARCHIVE_WRITER = 1,
     SDB_ARCHIVE_REPLICA = 2,
     SDB_ARCHIVE_STARTING = 3, /* a take-over is running, or has failed after its fence */
-    SDB_ARCHIVE_FENCED = 4
+    SDB_ARCHIVE_FENCED = 4,
+    SDB_ARCHIVE_STANDBY = 5 /* another handle of the file is the writer; the status is that one's */
 } sdb_archive_role;
 
 typedef struct sdb_archive_status {
@@ -149,7 +158,7 @@ typedef struct sdb_archive_status {
 /* Fills *out_status, as far as its `size` reaches. It sends no request and does not wait. */
 SDB_API void sdb_archive_stat(sdb_db *db, sdb_archive_status *out_status);
 
-/* "none", "writer", "replica", "starting" or "fenced". */
+/* "none", "writer", "replica", "starting", "fenced" or "standby". */
 SDB_API const char *sdb_archive_role_name(sdb_archive_role role);
 
 /*

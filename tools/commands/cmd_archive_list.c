@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "engine/text/timestamp.h"
+#include "index/kv/core/log_shipper.h"
 #include "index/kv/recovery/archive_listing.h"
 #include "tools/commands/commands.h"
 #include "tools/common/encode.h"
@@ -120,7 +121,8 @@ int cmd_archive_list(struct tool *tool, const struct args *args)
                                       .key = tool->options.encryption_key,
                                       .progress = poll_listing, .context = &out};
 
-    if (sdb_s3_is_url(listing.folder)) return list_object_store(tool, args);
+    if (sdb_s3_is_url(listing.folder) || is_folder_url(listing.folder))
+        return list_object_store(tool, args);
     if (args_given(args, "commits")) listing.commit = print_archived_commit;
     else listing.branch = print_branch;
     const sdb_status status = sdb__archive_folder_list(&listing);

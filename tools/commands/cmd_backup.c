@@ -27,6 +27,7 @@
 #include <sdb/rados.h>
 
 #include "engine/text/timestamp.h"
+#include "index/kv/core/log_shipper.h"
 #include "index/kv/recovery/db_history.h"
 #include "tools/commands/commands.h"
 #include "tools/common/files.h"
@@ -512,7 +513,8 @@ int cmd_restore(struct tool *tool, const struct args *args)
 
     if (args_has(args, OPTION_ARCHIVE) || args_has(args, OPTION_LOG) ||
         args_has(args, OPTION_UNTIL) || args_has(args, OPTION_HISTORY) || sdb_s3_is_url(backup) ||
-        sdb_rados_is_url(backup) || (sdb_rados_is_url(file) && !args_has(args, OPTION_FORCE)))
+        is_folder_url(backup) || sdb_rados_is_url(backup) ||
+        (sdb_rados_is_url(file) && !args_has(args, OPTION_FORCE)))
         return restore_forward(tool, args);
     done = restore_file(tool, backup, file, args_has(args, OPTION_FORCE));
     return done ? done

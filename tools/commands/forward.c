@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "engine/text/timestamp.h"
+#include "index/kv/core/log_shipper.h"
 #include "index/kv/recovery/restore_plan.h"
 #include "tools/commands/commands.h"
 #include "tools/common/encode.h"
@@ -135,7 +136,7 @@ static sdb_status restore(const char *source, const char *file, const sdb_restor
                           struct restore_report *notes, sdb_restore_result *result)
 {
     EACH_TOOL_WITH(feature, restore_archived)
-        if (sdb_s3_is_url(source))
+        if (sdb_s3_is_url(source) || is_folder_url(source))
             return (*feature)->restore_archived(source, file, options, result);
     return sdb__restore_with_report(source, file, options, notes, result);
 }
@@ -147,7 +148,7 @@ int restore_forward(struct tool *tool, const struct args *args)
                                    .compatibility = tool->compatibility};
     sdb_restore_result result = {.size = sizeof result};
     const char *source = args->operand[0].text, *file = args->operand[1].text;
-    const bool is_s3 = sdb_s3_is_url(source);
+    const bool is_s3 = sdb_s3_is_url(source) || is_folder_url(source);
     struct bytebuf choices = {0};
     struct restore_report notes = {.on_choice = add_choice, .context = &choices};
     struct progress progress;

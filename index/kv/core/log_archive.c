@@ -25,6 +25,7 @@
 #include "index/kv/core/archive_writer.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/log_shipper.h"
 #include "index/kv/core/no_log.h"
 #include "wal/wal_archive.h"
 
@@ -127,6 +128,7 @@ static const char *link_obstacle(sdb_db *db, const struct archive_link *link)
         return "the file is a copy, or has been moved";
     if (strncmp(link->location, "s3://", strlen("s3://")) == 0)
         return "a writer must name an archive in S3";
+    if (is_folder_url(link->location)) return "no process has that archive open";
     return is_writable_folder(db->io, link->location) ? NULL
                                                       : "that directory is missing or not writable";
 }
@@ -205,9 +207,11 @@ sdb_status sdb__log_archive_describe(sdb_db *db, const struct superblock *superb
     }
     if (obstacle)
         (void)snprintf(out_info->warning, sizeof out_info->warning, "commits to %.400s are not "
-                       "archived in %.400s, because %s: name an archive (--archive) and make a "
-                       "new backup, or run 'sdb archive forget'", db->path, link.location,
-                       obstacle);
+                       "archived in %.400s, because %s: %s, or run 'sdb archive forget'", db->path,
+                       link.location, obstacle,
+                       is_folder_url(link.location)
+                           ? "open an archive before the database"
+                           : "name an archive (--archive) and make a new backup");
     return SDB_OK;
 }
 

@@ -10,7 +10,16 @@
 
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <string.h>
 #include <sdb/db.h>
+
+#define FOLDER_URL_PREFIX "file://"
+
+/* Whether a destination is a local folder, and not in S3. */
+static inline bool is_folder_url(const char *url)
+{
+    return strncmp(url, FOLDER_URL_PREFIX, strlen(FOLDER_URL_PREFIX)) == 0;
+}
 
 struct log_shipper {
     _Atomic uint64_t needed_lsn; /* the log is kept from here on; UINT64_MAX keeps none */

@@ -4,6 +4,9 @@
  *
  * While its handle stays open, later owners archive their logs in the shipper's folder. When it
  * continues, the shipper takes the file back with a new engine and ships those logs.
+ *
+ * Of the handles that have a shipper, one is elected. The others are standbys, for which owners
+ * keep their logs in the same way. A standby that is elected takes the file as a deposed one does.
  */
 #ifndef SDB_INDEX_KV_CORE_SHIPPING_OWNER_H
 #define SDB_INDEX_KV_CORE_SHIPPING_OWNER_H
@@ -22,5 +25,21 @@ void sdb__shipping_end(sdb_db *handle);
  * options and shipper. SDB_BUSY if that owner is inside a call for a long time.
  */
 SDB_MUST_USE sdb_status sdb__shipping_reclaim(sdb_db *handle, sdb_db **out_engine);
+
+/*
+ * Makes the handle the file's only shipper, until it is closed. SDB_END: another one is.
+ * SDB_BUSY: a process of a release without elections ships the log.
+ */
+SDB_MUST_USE sdb_status sdb__shipping_elect(sdb_db *handle);
+/* Makes owners keep their logs, until the handle is closed. */
+SDB_MUST_USE sdb_status sdb__shipping_stand_by(sdb_db *handle);
+/* Whether another handle has done that. */
+bool sdb__shipping_has_standby(sdb_db *handle);
+/* A standby's request for an upload, which lasts until it is withdrawn. */
+void sdb__shipping_ask_to_hurry(sdb_db *handle, bool asks);
+bool sdb__shipping_must_hurry(sdb_db *handle);
+/* A number by which other handles can tell that this one is open; 0 if it is not shared. */
+uint64_t sdb__shipping_id(sdb_db *handle);
+bool sdb__shipping_is_open(sdb_db *handle, uint64_t id);
 
 #endif

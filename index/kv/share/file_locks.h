@@ -35,6 +35,10 @@ enum { SEATS_MAX = 64, SLOTS_MAX = 65536 };
 #define LOCKS_WANTS_SOCKET (LOCKS_PID + 1)
 /* Read lock: a handle that shares the file. Write lock: it is being replaced (replace_lock.c). */
 #define LOCKS_OPEN (LOCKS_PID + 2)
+/* Write lock: the shipper. Read locks: a standby, and one that waits (core/shipping_owner.h). */
+#define LOCKS_SHIPPER (LOCKS_PID + 4)
+#define LOCKS_STANDBY (LOCKS_PID + 6)
+#define LOCKS_HURRY   (LOCKS_PID + 8)
 /* Write lock on byte n: the guest whose commit receipts have the number n. */
 #define LOCKS_SLOTS (LOCKS_PID + SLOTS_MAX)
 /* Read lock on byte n: the handle or the ticket with the id n still exists. */

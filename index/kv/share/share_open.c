@@ -332,6 +332,8 @@ static sdb_status open_hosted(struct guest *guest, const char *path, bool only_r
     sdb_status status;
 
     if (only_reads) options.flags |= SDB_OPEN_READONLY;
+    /* A shipper's folder is not an archive for the file to remember (share_shipping.c). */
+    if (guest->db->shipper) options.archive_folder = NULL;
     opening_guest = guest;
     status = sdb_open(path, &options, &guest->hosted);
     opening_guest = NULL;

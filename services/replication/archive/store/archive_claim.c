@@ -204,9 +204,19 @@ static sdb_status join_archive(struct archive *archive, struct bucket *bucket,
         *head = archive->last;
         if (end->commit == file->commit && end->log_id == file->log_id && end->lsn == file->lsn)
             return SDB_OK;
+        archive_lock(archive);
         archive->counters.has_gap = archive->options.mode != SDB_ARCHIVE_REPLACE;
+        archive_unlock(archive);
     }
     return start_history(archive, bucket, head, file);
+}
+
+static void note_head(struct archive *archive, const struct archive_head *head)
+{
+    archive_lock(archive);
+    archive->checkpoint = head->checkpoint;
+    archive->log_cost = head->log_cost;
+    archive_unlock(archive);
 }
 
 /* After a gap, the upkeep thread uploads the checkpoint of the new history. */
@@ -215,7 +225,9 @@ sdb_status sdb__archive_rejoin(struct archive *archive, struct bucket *bucket)
     struct archive_head head;
 
     TRY(sdb__bucket_head(bucket, &head));
+    note_head(archive, &head);
     TRY(join_archive(archive, bucket, &head.header, &archive->start));
+    TRY(sdb__archive_record_writer_path(archive, bucket));
     if (sdb__share_is_deposed(archive->db)) return SDB_OK; /* the folder may have new logs */
     return sdb__local_folder_clean(archive->io, archive->folder.text);
 }
@@ -244,10 +256,7 @@ static sdb_status run_steps(struct archive *archive, struct bucket *bucket)
     file = sdb__archive_file_position(archive->db); /* no commit is admitted, so it stays there */
     archive->shipper.needed_lsn = file.lsn;
     TRY(sdb__bucket_head(bucket, &head));
-    archive_lock(archive);
-    archive->checkpoint = head.checkpoint;
-    archive->log_cost = head.log_cost;
-    archive_unlock(archive);
+    note_head(archive, &head);
     TRY(join_archive(archive, bucket, &head.header, &file));
     TRY(sdb__archive_record_writer_path(archive, bucket));
     if (archive->state.role == LOCAL_PROMOTED) {
@@ -279,8 +288,7 @@ sdb_status sdb__archive_become_writer(struct archive *archive, struct bucket *bu
     if (status == SDB_OK) {
         sdb__attached_recover(archive->db); /* its commits were refused during the open */
         sdb__shipping_begin(archive->handle, archive->handle);
-        return sdb__archive_thread_start(archive, &archive->upkeep_thread,
-                                         sdb__archive_upkeep_thread);
+        return sdb__archive_start_upkeep(archive);
     }
     sdb__archive_set_role(archive, SDB_ARCHIVE_STARTING);
     return status;

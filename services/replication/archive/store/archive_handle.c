@@ -8,9 +8,9 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
-#include "index/kv/core/sharing.h"
+#include "index/kv/core/shipping_owner.h"
 
-enum { BACKOFF_MAX_MS = 2000, BACKOFF_DOUBLINGS_MAX = 8, CANCEL_POLL_MS = 50 };
+enum { BACKOFF_MAX_MS = 2000, BACKOFF_DOUBLINGS_MAX = 8, CANCEL_POLL_MS = 50, HURRY_POLL_MS = 20 };
 
 /* With a full backlog, commits stop waiting for a request that has taken this long. */
 enum { STALL_MS = 3000 };
@@ -73,10 +73,24 @@ struct bucket sdb__archive_thread_bucket(struct archive *archive, struct archive
     return (struct bucket){.store = archive->store, .cancel = {check_stopping, thread}};
 }
 
+/* One wait of a pause, under `lock`. A standby cannot signal, so its request is polled. */
+static bool await_change(struct archive *archive, uint64_t deadline_ns, bool has_standby)
+{
+    const uint64_t poll_ns = sdb__clock_now_ns() + HURRY_POLL_MS * ARCHIVE_MS_NS;
+
+    if (!has_standby || poll_ns >= deadline_ns)
+        return sdb__cond_wait_until(&archive->changed, &archive->lock, deadline_ns);
+    (void)sdb__cond_wait_until(&archive->changed, &archive->lock, poll_ns);
+    if (sdb__shipping_must_hurry(archive->handle)) archive->is_urgent = true;
+    return true;
+}
+
 bool sdb__archive_pause(struct archive *archive, const struct archive_thread *thread,
                         uint64_t begun_ns, unsigned period_ms, unsigned failures)
 {
     uint64_t deadline_ns = begun_ns + period_ms * ARCHIVE_MS_NS;
+    const bool has_standby =
+        archive->role == SDB_ARCHIVE_WRITER && sdb__shipping_has_standby(archive->handle);
     bool was_urgent;
 
     if (failures) {
@@ -89,7 +103,7 @@ bool sdb__archive_pause(struct archive *archive, const struct archive_thread *th
     }
     archive_lock(archive);
     while (!thread->is_stopping && (failures || !archive->is_urgent) &&
-           sdb__cond_wait_until(&archive->changed, &archive->lock, deadline_ns))
+           await_change(archive, deadline_ns, has_standby))
         continue;
     was_urgent = archive->is_urgent;
     archive->is_urgent = false;
@@ -108,7 +122,8 @@ uint64_t sdb__archive_log_end(sdb_db *db)
 
 static uint64_t backlog_bytes(struct archive *archive, sdb_db *db)
 {
-    const uint64_t shipped = archive->shipper.needed_lsn, end = sdb__archive_log_end(db);
+    const uint64_t needed = archive->shipper.needed_lsn, end = sdb__archive_log_end(db);
+    const uint64_t shipped = needed ? needed : archive->first_lsn;
 
     return end > shipped ? end - shipped : 0;
 }
@@ -188,18 +203,33 @@ static sdb_status wait_for_backlog(struct archive *archive, sdb_db *db)
                            " bytes, so commits fail until uploads succeed again", limit);
 }
 
+/* Other processes cannot know that a writer is starting, so their commits wait for it. */
+static void await_start(struct archive *archive)
+{
+    const uint64_t deadline_ns = sdb__clock_now_ns() + ARCHIVE_START_WAIT_MS * ARCHIVE_MS_NS;
+
+    if (!archive->options.stands_by || archive->opening_thread == thread_self()) return;
+    archive_lock(archive);
+    while (archive->role == SDB_ARCHIVE_STARTING && !archive->is_leaving &&
+           sdb__cond_wait_until(&archive->changed, &archive->lock, deadline_ns))
+        continue;
+    archive_unlock(archive);
+}
+
 sdb_status sdb__archive_admit(struct log_shipper *shipper, sdb_db *db)
 {
     struct archive *archive = (struct archive *)shipper;
 
+    if (archive->role == SDB_ARCHIVE_STARTING) await_start(archive);
     switch (atomic_load(&archive->role)) {
     case SDB_ARCHIVE_WRITER:
-        if (sdb__share_is_deposed(db)) return SDB_OK; /* the owner admits it */
+        if (archive_lacks_file(db)) return SDB_OK; /* the owner admits it */
         sdb__archive_note_start(archive, db);
         if (backlog_bytes(archive, db) < archive->options.backlog_bytes ||
             archive->promoting_thread == thread_self())
             return SDB_OK;
         return wait_for_backlog(archive, db);
+    case SDB_ARCHIVE_STANDBY:                /* the owner admits it */
     case SDB_ARCHIVE_REPLICA: return SDB_OK; /* replication refuses all but its own commits */
     case SDB_ARCHIVE_FENCED: return refuse_fenced(archive);
     case SDB_ARCHIVE_NONE:
@@ -251,6 +281,25 @@ static sdb_status wait_for_replica(struct archive *archive, uint64_t deadline_ns
     return status;
 }
 
+/* After a gap, a restore needs the checkpoint of the new history too. */
+static sdb_status wait_restorable(struct archive *archive, uint64_t lsn, uint64_t deadline_ns)
+{
+    sdb_status status = SDB_OK;
+
+    archive_lock(archive);
+    while (status == SDB_OK && !archive_is_restorable(archive)) {
+        const char *error = archive->errors[archive->must_rejoin ? WORK_LOG : WORK_CHECKPOINT];
+
+        if (archive->role == SDB_ARCHIVE_FENCED)
+            status = FAIL(SDB_READONLY, "%s", archive->errors[WORK_LOG]);
+        else if (!sdb__cond_wait_until(&archive->changed, &archive->lock, deadline_ns))
+            status = FAIL(SDB_TIMEOUT, "timed out waiting for the upload to %s%s%s",
+                          archive->store->url, *error ? ": " : "", error);
+    }
+    archive_unlock(archive);
+    return status == SDB_OK ? sdb__archive_wait_shipped(archive, lsn, deadline_ns, NULL) : status;
+}
+
 sdb_status sdb_archive_flush(sdb_db *db, unsigned timeout_ms)
 {
     const uint64_t deadline_ns = sdb__clock_now_ns() + timeout_ms * ARCHIVE_MS_NS;
@@ -259,11 +308,17 @@ sdb_status sdb_archive_flush(sdb_db *db, unsigned timeout_ms)
 
     TRY(require_archive(db, "sdb_archive_flush"));
     if (archive->role == SDB_ARCHIVE_REPLICA) return wait_for_replica(archive, deadline_ns);
+    if (archive->role == SDB_ARCHIVE_STANDBY) {
+        const sdb_status status = sdb__archive_wait_for_writer(archive, deadline_ns);
+
+        if (status != SDB_END) return status;
+    }
     if (archive->role != SDB_ARCHIVE_WRITER) return sdb__archive_admit(&archive->shipper, db);
-    if (!db_is_guest(db))
-        return sdb__archive_wait_shipped(archive, sdb__archive_log_end(db), deadline_ns, NULL);
+    if (!db_is_guest(db)) return wait_restorable(archive, sdb__archive_log_end(db), deadline_ns);
     TRY(sdb__log_state(db, true, &log));
-    return sdb__archive_wait_shipped(archive, log.end_lsn, deadline_ns, NULL);
+    /* A new owner's log may follow a gap, which is known only once that log is shipped. */
+    TRY(sdb__archive_wait_shipped(archive, log.end_lsn, deadline_ns, NULL));
+    return wait_restorable(archive, log.end_lsn, deadline_ns);
 }
 
 sdb_status sdb_archive_checkpoint(sdb_db *db)
@@ -278,7 +333,9 @@ sdb_status sdb_archive_checkpoint(sdb_db *db)
         return FAIL(SDB_READONLY, "%s is not the writer of %s", db->path, archive->store->url);
     sdb__bucket_watch(&watched, archive->store, NULL, NULL);
     (void)pthread_mutex_lock(&archive->control);
-    status = sdb__archive_upload_checkpoint(archive, &watched.bucket);
+    status = archive->must_rejoin
+                 ? FAIL(SDB_BUSY, "%s is still joining %s", db->path, archive->store->url)
+                 : sdb__archive_upload_checkpoint(archive, &watched.bucket);
     if (status == SDB_OK) status = sdb__archive_expire(archive, &watched.bucket);
     (void)pthread_mutex_unlock(&archive->control);
     return status;
@@ -291,6 +348,8 @@ static sdb_status take_over(struct archive *archive, struct bucket *bucket)
 
     if (archive->role == SDB_ARCHIVE_WRITER) return SDB_OK;
     if (archive->role == SDB_ARCHIVE_FENCED) return refuse_fenced(archive);
+    if (archive->role == SDB_ARCHIVE_STANDBY)
+        return FAIL(SDB_BUSY, "another process archives %s", archive->path);
     if (archive->role == SDB_ARCHIVE_STARTING) return sdb__archive_become_writer(archive, bucket);
     TRY(sdb__bucket_head(bucket, &head));
     TRY(sdb__object_store_probe(archive->store, &bucket->cancel));
@@ -342,13 +401,19 @@ void sdb_archive_stat(sdb_db *db, sdb_archive_status *out_status)
     sdb_archive_status status = {.role = SDB_ARCHIVE_NONE, .url = ""};
 
     if (!out_status || out_status->size < sizeof out_status->size) return;
-    if (archive_of(db)) fill_status(archive_of(db), &status);
+    struct archive *archive = archive_of(db);
+
+    if (archive && archive->role == SDB_ARCHIVE_STANDBY)
+        sdb__archive_stat_standby(archive, &status);
+    else if (archive)
+        fill_status(archive, &status);
     sdb__mem_give(out_status, &status, sizeof status);
 }
 
 const char *sdb_archive_role_name(sdb_archive_role role)
 {
-    static const char *const names[] = {"none", "writer", "replica", "starting", "fenced"};
+    static const char *const names[] = {"none", "writer", "replica", "starting", "fenced",
+                                        "standby"};
 
     return (size_t)role < sizeof names / sizeof *names ? names[role] : "unknown";
 }

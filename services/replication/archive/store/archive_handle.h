@@ -15,10 +15,12 @@
 #include "services/replication/archive/store/archive_files.h"
 #include "services/replication/archive/store/archive_reader.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/sharing.h"
 #include "wal/wal_stream.h"
 
 enum {
     ARCHIVE_ERROR_BYTES = 512,
+    ARCHIVE_START_WAIT_MS = 5000,   /* for a writer to start, or to depose the owner */
     ARCHIVE_PART_BYTES = 256 * 1024 /* a larger commit is shipped in parts of about this size */
 };
 
@@ -42,7 +44,7 @@ struct archive_thread {
 };
 
 /* The streams of background work, each of which fails and recovers on its own. */
-enum archive_work { WORK_LOG, WORK_CHECKPOINT, WORK_EXPIRY, WORK_KINDS };
+enum archive_work { WORK_LOG, WORK_CHECKPOINT, WORK_EXPIRY, WORK_STANDBYS, WORK_KINDS };
 
 struct archive {
     struct log_shipper shipper; /* first */
@@ -75,6 +77,13 @@ struct archive {
     bool is_closing;           /* under `control` */
     pthread_mutex_t start_lock;
     struct log_position start; /* of the new engine's log */
+    _Atomic uint64_t first_lsn; /* of the first engine, if the handle began as a guest */
+
+    /* For a file that several handles have open with the archive (archive_standby.c). */
+    uintptr_t opening_thread;
+    _Atomic bool is_leaving;    /* no role or thread starts any more; set under `start_lock` */
+    uint64_t reported_checksum; /* the ship thread's */
+    int standby_waiters;        /* under `lock` */
 
     /* A replica's. */
     sdb_replication *replication;
@@ -111,6 +120,18 @@ static inline void archive_unlock(struct archive *archive)
     (void)pthread_mutex_unlock(&archive->lock);
 }
 
+/* Whether another engine owns the file. */
+static inline bool archive_lacks_file(const sdb_db *db)
+{
+    return db->guest || sdb__share_is_deposed(db);
+}
+
+/* Whether a restore would reach `needed_lsn`. Under `lock`. */
+static inline bool archive_is_restorable(const struct archive *archive)
+{
+    return !archive->must_rejoin && archive->checkpoint.sequence > archive->last.history;
+}
+
 /* Unlocks, and wakes all threads that wait for a change. */
 static inline void archive_publish(struct archive *archive)
 {
@@ -125,6 +146,8 @@ SDB_MUST_USE sdb_status sdb__archive_open(struct object_store *store, const char
                                           const sdb_options *options,
                                           const sdb_archive_options *archive_options,
                                           sdb_db **out_db);
+/* Reads the local state for a handle that began as a guest, and checks that it may write. */
+SDB_MUST_USE sdb_status sdb__archive_prepare_successor(struct archive *archive);
 
 /* ---- archive_handle.c --------------------------------------------------------------------- */
 
@@ -186,6 +209,18 @@ void sdb__archive_note_start(struct archive *archive, sdb_db *db);
 /* sdb__share_close for the engine of a deposed handle, which it first waits for. */
 SDB_MUST_USE sdb_status sdb__archive_close_engine(struct archive *archive);
 
+/* ---- archive_standby.c -------------------------------------------------------------------- */
+
+/* Makes a guest a standby or, if the file has no writer, the writer. It starts the threads. */
+SDB_MUST_USE sdb_status sdb__archive_start_guest(struct archive *archive, struct bucket *bucket);
+/* For the ship thread: returns when the handle is not a standby, or the thread is stopped. */
+void sdb__archive_stand_by(struct archive *archive);
+/* For the ship thread of the writer: updates what standbys know of it. */
+SDB_MUST_USE sdb_status sdb__archive_tell_standbys(struct archive *archive);
+void sdb__archive_stat_standby(struct archive *archive, sdb_archive_status *status);
+/* sdb_archive_flush for a standby. SDB_END: it has become the writer meanwhile. */
+SDB_MUST_USE sdb_status sdb__archive_wait_for_writer(struct archive *archive, uint64_t deadline_ns);
+
 /* ---- archive_ship.c ----------------------------------------------------------------------- */
 
 /* Reports the current error, `status`, and refuses all commits from now on. Returns `status`. */
@@ -207,7 +242,8 @@ void *sdb__archive_ship_thread(void *archive);
 SDB_MUST_USE sdb_status sdb__archive_upload_checkpoint(struct archive *archive,
                                                        struct bucket *bucket);
 SDB_MUST_USE sdb_status sdb__archive_expire(struct archive *archive, struct bucket *bucket);
-void *sdb__archive_upkeep_thread(void *archive);
+/* Does nothing if the thread is running, or the handle is closing. */
+SDB_MUST_USE sdb_status sdb__archive_start_upkeep(struct archive *archive);
 
 /* ---- archive_follow.c --------------------------------------------------------------------- */
 

@@ -2,6 +2,7 @@
 /* archive_list.c: summarizes the generations of an archive, in one pass over its listing. */
 #include "engine/base/status.h"
 #include "services/replication/archive/store/archive_restore.h"
+#include "services/replication/archive/store/folder_store.h"
 
 struct listing {
     struct bucket *bucket;
@@ -103,7 +104,7 @@ sdb_status sdb_archive_list(const char *url, const sdb_s3_options *s3, archive_g
     sdb_status status;
 
     if (!url || !fn) return FAIL(SDB_INVALID, "sdb_archive_list: an argument is NULL");
-    TRY(sdb__s3_open(url, s3, &store));
+    TRY(sdb__archive_store_open(url, s3, NULL, &store));
     status = sdb__archive_list(store, fn, context);
     store->ops->close(store);
     return status;

@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "services/replication/archive/store/archive_handle.h"
+#include "services/replication/archive/store/folder_store.h"
 #include "index/kv/core/filter_hooks.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/shipping_owner.h"
@@ -15,6 +16,8 @@
 
 /* Longer times are cut to 100 years, so that no sum of them overflows. */
 #define DURATION_MAX_MS (HOUR_MS * 24 * 365 * 100)
+
+enum { OPENS_MAX = 100, REOPEN_PAUSE_MS = 10 };
 
 /* ---- closing ------------------------------------------------------------------------------ */
 
@@ -53,17 +56,39 @@ static sdb_status ship_rest(struct archive *archive)
                            left == 1 ? " is" : "s are", archive->db->path);
 }
 
+static void set_leaving(struct archive *archive)
+{
+    (void)pthread_mutex_lock(&archive->start_lock);
+    archive_lock(archive);
+    archive->is_leaving = true;
+    archive_publish(archive);
+    (void)pthread_mutex_unlock(&archive->start_lock);
+}
+
+/* A standby's last commits are shipped by the writer or, if that is gone, by itself. */
+static sdb_status leave(struct archive *archive)
+{
+    sdb_status status = SDB_OK;
+
+    if (archive->role == SDB_ARCHIVE_STANDBY && archive->ship_thread.is_running)
+        status = sdb_archive_flush(archive->handle, archive->options.close_timeout_ms);
+    set_leaving(archive);
+    sdb__archive_thread_stop(archive, &archive->upkeep_thread);
+    if (!archive_lacks_file(archive->handle)) return status;
+    if (status == SDB_OK) return sdb__archive_close_engine(archive);
+    ASIDE(sdb__archive_close_engine(archive));
+    return status;
+}
+
 /* The database has no users left. The first error is the one that is reported. */
 static sdb_status shut_down(struct archive *archive)
 {
     char message[ARCHIVE_ERROR_BYTES];
-    sdb_status status = SDB_OK, finished;
+    sdb_status status = leave(archive), finished;
 
-    sdb__archive_thread_stop(archive, &archive->upkeep_thread);
-    if (sdb__share_is_deposed(archive->handle)) status = sdb__archive_close_engine(archive);
     sdb__shipping_end(archive->handle);
     sdb__workers_stop(archive->db); /* they may commit */
-    if (status != SDB_OK)
+    if (status != SDB_OK || archive->role == SDB_ARCHIVE_STANDBY)
         sdb__archive_thread_stop(archive, &archive->ship_thread);
     else if (archive->ship_thread.is_running)
         status = ship_rest(archive);
@@ -111,6 +136,8 @@ static sdb_status fill_options(const sdb_archive_options *given, sdb_archive_opt
     memcpy(out, given, given->size < sizeof *out ? given->size : sizeof *out);
     if ((unsigned)out->mode > SDB_ARCHIVE_REPLACE)
         return FAIL(SDB_INVALID, "sdb_archive_open: unknown mode %d", (int)out->mode);
+    if (out->stands_by && out->mode != SDB_ARCHIVE_WRITE && out->mode != SDB_ARCHIVE_REPLACE)
+        return FAIL(SDB_INVALID, "sdb_archive_open: a standby cannot follow or take over");
     if (!out->interval_ms) out->interval_ms = 400;
     if (!out->poll_ms) out->poll_ms = 100;
     if (!out->close_timeout_ms) out->close_timeout_ms = 10000;
@@ -154,6 +181,7 @@ static sdb_status new_archive(const sdb_allocator *allocator, struct archive **o
     archive->shipper.close = close_archive;
     archive->allocator = *allocator;
     archive->role = SDB_ARCHIVE_STARTING;
+    archive->opening_thread = thread_self();
     *out_archive = archive;
     return SDB_OK;
 }
@@ -198,22 +226,51 @@ static sdb_status refuse_member(sdb_db *db)
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
+static sdb_status refuse_replica(const struct archive *archive)
+{
+    return FAIL(SDB_INVALID, "%s is a read replica: follow the archive (--follow), or take it over "
+                "(--take-over)", archive->db->path);
+}
+
+sdb_status sdb__archive_prepare_successor(struct archive *archive)
+{
+    TRY(load_state(archive));
+    if (archive->state.role == LOCAL_REPLICA || archive->state.role == LOCAL_PROMOTED)
+        return refuse_replica(archive);
+    TRY(refuse_member(archive->db));
+    return sdb__log_writer_init(archive);
+}
+
+/* SDB_END: a standby has been elected first, and needs the file, so the open starts again. */
+static sdb_status elect_owner(struct archive *archive)
+{
+    const sdb_status status = sdb__shipping_elect(archive->handle);
+
+    if (status != SDB_END) return status;
+    if (!archive->options.stands_by)
+        return FAIL(SDB_BUSY, "another process archives %s", archive->path);
+    sdb__archive_set_role(archive, SDB_ARCHIVE_STANDBY);
+    return SDB_END;
+}
+
 static sdb_status start_role(struct archive *archive, struct bucket *bucket,
                              const struct archive_header *head)
 {
     const sdb_archive_mode mode = archive->options.mode;
     const char *path = archive->db->path;
 
-    if (archive->db->guest)
+    if (archive->db->guest && !archive->options.stands_by)
         return FAIL(SDB_BUSY, "%s is open in another process, so this one cannot archive it", path);
     sdb__io_inherit_access(archive->io, archive->db->file);
+    if (archive->options.stands_by) TRY(sdb__shipping_stand_by(archive->handle));
+    if (archive->db->guest) return sdb__archive_start_guest(archive, bucket);
+    TRY(elect_owner(archive));
     TRY(load_state(archive));
     if (archive->state.role != LOCAL_REPLICA && mode == SDB_ARCHIVE_FOLLOW)
         return FAIL(SDB_INVALID, "%s is not a replica of an archive, and following would overwrite "
                     "it: move it away, or choose a new file", path);
     if (archive->state.role == LOCAL_REPLICA && mode == SDB_ARCHIVE_WRITE)
-        return FAIL(SDB_INVALID, "%s is a read replica: follow the archive (--follow), or take it "
-                    "over (--take-over)", path);
+        return refuse_replica(archive);
     if (archive->state.role == LOCAL_REPLICA && mode != SDB_ARCHIVE_REPLACE)
         return start_replica(archive, bucket, head);
     if (archive->state.role == LOCAL_REPLICA) {
@@ -248,7 +305,6 @@ static sdb_status open_database(struct archive *archive, const char *path, sdb_o
     struct archive_head head;
 
     sdb__bucket_watch(&watched, archive->store, options->progress, options->progress_context);
-    TRY(sdb__io_new(SDB_BACKEND_POSIX, &archive->allocator, &archive->io));
     TRY(sdb__io_resolve(archive->io, &archive->allocator, path, IO_RESOLVE_LINK, &archive->path));
     TRY(sdb__path_join(&archive->folder, archive->path, SHIPPER_FOLDER_SUFFIX, ""));
     TRY(sdb__path_join(&archive->checkpoint_path, archive->folder.text, "/checkpoint", ""));
@@ -267,12 +323,14 @@ static sdb_status open_store(struct archive *archive)
 {
     if (!archive->options.url) return FAIL(SDB_INVALID, "sdb_archive_open: the URL is missing");
     archive->owns_store = true;
-    return sdb__s3_open(archive->options.url, archive->options.s3, &archive->store);
+    return sdb__archive_store_open(archive->options.url, archive->options.s3,
+                                   archive->options.mode == SDB_ARCHIVE_FOLLOW ? NULL : archive->io,
+                                   &archive->store);
 }
 
-sdb_status sdb__archive_open(struct object_store *store, const char *path,
-                             const sdb_options *options, const sdb_archive_options *archive_options,
-                             sdb_db **out_db)
+static sdb_status open_once(struct object_store *store, const char *path,
+                            const sdb_options *options, const sdb_archive_options *archive_options,
+                            sdb_db **out_db)
 {
     struct archive *archive = NULL;
     sdb_options filled;
@@ -283,6 +341,8 @@ sdb_status sdb__archive_open(struct object_store *store, const char *path,
     TRY(new_archive(filled.allocator, &archive));
     archive->store = store;
     status = fill_options(archive_options, &archive->options);
+    if (status == SDB_OK)
+        status = sdb__io_new(SDB_BACKEND_POSIX, &archive->allocator, &archive->io);
     if (status == SDB_OK && !store) status = open_store(archive);
     if (status == SDB_OK) archive->shipper.url = archive->store->url;
     if (status == SDB_OK) status = open_database(archive, path, &filled);
@@ -294,6 +354,19 @@ sdb_status sdb__archive_open(struct object_store *store, const char *path,
         free_archive(archive);
     }
     return status;
+}
+
+sdb_status sdb__archive_open(struct object_store *store, const char *path,
+                             const sdb_options *options, const sdb_archive_options *archive_options,
+                             sdb_db **out_db)
+{
+    for (unsigned i = 0; i < OPENS_MAX; i++) {
+        const sdb_status status = open_once(store, path, options, archive_options, out_db);
+
+        if (status != SDB_END) return status;
+        sdb__clock_sleep_ns(REOPEN_PAUSE_MS * ARCHIVE_MS_NS);
+    }
+    return FAIL(SDB_BUSY, "another process archives %s, but does not take the file", path);
 }
 
 sdb_status sdb_archive_open(const char *path, const sdb_options *options,

@@ -16,6 +16,7 @@
 #include "engine/text/timestamp.h"
 #include "services/replication/archive/store/archive_files.h"
 #include "services/replication/archive/store/archive_reader.h"
+#include "services/replication/archive/store/folder_store.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/core/unlock.h"
 #include "index/kv/recovery/db_history.h"
@@ -462,7 +463,7 @@ sdb_status sdb_archive_restore(const char *url, const sdb_s3_options *s3, const 
     if (!url || !path || !*path) return FAIL(SDB_INVALID, "sdb_archive_restore: a path is missing");
     if (strcmp(path, ":memory:") == 0 || strstr(path, "://"))
         return FAIL(SDB_INVALID, "an archive is restored to a local file, not to %s", path);
-    TRY(sdb__s3_open(url, s3, &store));
+    TRY(sdb__archive_store_open(url, s3, NULL, &store));
     status = sdb__archive_restore(store, path, options, out_result);
     store->ops->close(store);
     return status;

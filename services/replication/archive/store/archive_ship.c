@@ -333,6 +333,8 @@ void *sdb__archive_ship_thread(void *context)
     bool is_busy = false;
 
     sdb__thread_introduce("sdb-ship", false);
+    sdb__archive_stand_by(archive);
+    if (archive->role == SDB_ARCHIVE_WRITER) ASIDE(sdb__archive_tell_standbys(archive));
     while (archive->role == SDB_ARCHIVE_WRITER) {
         const uint64_t shipped_lsn = archive->shipper.needed_lsn;
         const bool is_urgent = (is_busy && pack_ahead(archive, &bucket, begun_ns)) ||
@@ -352,6 +354,7 @@ void *sdb__archive_ship_thread(void *context)
         if (status == SDB_CANCELLED && !archive->writer.is_sealed) continue;
         failures = status == SDB_OK ? 0 : failures + 1;
         if (archive->role == SDB_ARCHIVE_WRITER) sdb__archive_report(archive, WORK_LOG, status);
+        sdb__archive_report(archive, WORK_STANDBYS, sdb__archive_tell_standbys(archive));
     }
     return NULL;
 }

@@ -93,7 +93,7 @@ sdb_status sdb__archive_upload_checkpoint(struct archive *archive, struct bucket
     archive->checkpoint = checkpoint;
     archive->log_cost -= log_cost;
     archive->counters.checkpoints++;
-    archive_unlock(archive);
+    archive_publish(archive);
     sdb__archive_report(archive, WORK_CHECKPOINT, SDB_OK);
     return SDB_OK;
 }
@@ -205,7 +205,7 @@ static uint64_t min_u64(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-void *sdb__archive_upkeep_thread(void *context)
+static void *run_upkeep(void *context)
 {
     struct archive *archive = context;
     struct bucket bucket = sdb__archive_thread_bucket(archive, &archive->upkeep_thread);
@@ -228,4 +228,15 @@ void *sdb__archive_upkeep_thread(void *context)
         (void)pthread_mutex_unlock(&archive->control);
     }
     return NULL;
+}
+
+sdb_status sdb__archive_start_upkeep(struct archive *archive)
+{
+    sdb_status status = SDB_OK;
+
+    (void)pthread_mutex_lock(&archive->start_lock);
+    if (!archive->is_leaving)
+        status = sdb__archive_thread_start(archive, &archive->upkeep_thread, run_upkeep);
+    (void)pthread_mutex_unlock(&archive->start_lock);
+    return status;
 }

@@ -69,6 +69,7 @@ unsigned count_files(const char *prefix);
 void add_writer_tests(Suite *suite);
 void add_restore_tests(Suite *suite);
 void add_replica_tests(Suite *suite);
+void add_standby_tests(Suite *suite);
 void add_encryption_tests(Suite *suite);
 
 #endif

@@ -9,6 +9,7 @@ int main(void)
     add_restore_tests(suite);
     add_writer_tests(suite);
     add_replica_tests(suite);
+    add_standby_tests(suite);
 #if defined(HAVE_SODIUM) && defined(HAVE_OPENSSL)
     add_encryption_tests(suite);
 #endif
