@@ -845,6 +845,112 @@ declare namespace Database {
     drop(): void;
   }
 
+  // ---- the archive
+
+  /** How to reach a store. What is absent comes from the AWS_* variables and files. */
+  interface S3Options {
+    endpoint?: string;
+    region?: string;
+    accessKeyId?: string;
+    secretAccessKey?: string;
+    sessionToken?: string;
+    profile?: string;
+    caBundle?: string;
+  }
+
+  interface ArchiveOptions {
+    /** As for a Database. */
+    key?: string | Buffer;
+    s3?: S3Options;
+    /** Continues the archive with this file, although it is not the archive's newest state. */
+    replace?: boolean;
+    /** Between uploads; 400. */
+    interval?: number;
+    /** Between copies of the whole database; 6 hours. */
+    checkpointInterval?: number;
+    /** Every moment of this period stays restorable; 24 hours. */
+    retention?: number;
+    /** Commits fail while more log than this cannot be uploaded; 1 GiB. */
+    backlogBytes?: number;
+    /** How long closing waits for the last commits; 10,000. */
+    closeTimeout?: number;
+  }
+
+  /** A standby has the figures of the process that is the writer. */
+  interface ArchiveStatus {
+    role: 'writer' | 'standby' | 'fenced';
+    /** Why archiving is failing now. */
+    error: string | null;
+    /** The writer found commits that were made without the archive. */
+    hasGap: boolean;
+    /** The last one that is archived. */
+    commit: number;
+    commitTime: Date | null;
+    /** At least the age of the oldest commit that waits. */
+    lag: number;
+    backlogBytes: number;
+    checkpointCommit: number;
+    checkpointTime: Date | null;
+    errorCount: number;
+  }
+
+  interface Archive {
+    readonly open: boolean;
+    /** Does not wait. */
+    status(): ArchiveStatus;
+    /** Waits until all commits so far, of all processes, can be restored; for up to 10,000. */
+    flush(options?: { timeout?: number }): void;
+    flushAsync(options?: { timeout?: number } & Signal): Promise<void>;
+    /** Archives a copy of the database now, and deletes what has expired. Only the writer can. */
+    checkpoint(): void;
+    checkpointAsync(): Promise<void>;
+    /** Flushes, and closes even if that fails. Archiving ends with the last connection. */
+    close(): void;
+    closeAsync(): Promise<void>;
+  }
+
+  interface RestoreOptions {
+    /** The number of the last commit, or a time. The default is the newest commit. */
+    until?: number | Date;
+    key?: string | Buffer;
+    s3?: S3Options;
+    /** Stops before missing commits, instead of failing. */
+    partial?: boolean;
+  }
+
+  interface RestoreResult {
+    commit: number;
+    time: Date;
+    /** The archive ends before the target time, or `partial` has left commits out. */
+    endsEarly: boolean;
+  }
+
+  /** The commits that can be restored from one checkpoint. */
+  interface ArchiveGeneration {
+    firstCommit: number;
+    firstTime: Date;
+    lastCommit: number;
+    lastTime: Date;
+    missingObjects: number;
+    startsHistory: boolean;
+  }
+
+  /**
+   * Archives every commit to `file` in a folder, or at `s3://BUCKET/PREFIX`. Call it once in each
+   * process, before the file is opened. One process ships the commits of all.
+   */
+  function openArchive(file: string, location: string, options?: ArchiveOptions): Archive;
+  function openArchiveAsync(file: string, location: string, options?: ArchiveOptions):
+    Promise<Archive>;
+  /** Creates `file` from an archive, which may be in use. */
+  function restoreArchive(location: string, file: string, options?: RestoreOptions): RestoreResult;
+  function restoreArchiveAsync(location: string, file: string, options?: RestoreOptions & Signal):
+    Promise<RestoreResult>;
+  /** Oldest first. */
+  function listArchive(location: string, options?: { s3?: S3Options }): ArchiveGeneration[];
+  function listArchiveAsync(location: string, options?: { s3?: S3Options } & Signal):
+    Promise<ArchiveGeneration[]>;
+
   // ---- objects
 
   interface PutOptions {

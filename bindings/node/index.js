@@ -2,6 +2,7 @@
 // The package's entry point. README.md is the manual, and index.d.ts the reference.
 'use strict';
 
+const archive = require('./lib/archive');
 const { Database } = require('./lib/database');
 const { SqliteError } = require('./lib/errors');
 const { ObjectId } = require('./lib/object-id');
@@ -22,6 +23,12 @@ const exported = callable(Database);
 module.exports = exported;
 module.exports.Database = exported;
 module.exports.SqliteError = callable(SqliteError);
+module.exports.openArchive = archive.openArchive;
+module.exports.openArchiveAsync = archive.openArchiveAsync;
+module.exports.restoreArchive = archive.restoreArchive;
+module.exports.restoreArchiveAsync = archive.restoreArchiveAsync;
+module.exports.listArchive = archive.listArchive;
+module.exports.listArchiveAsync = archive.listArchiveAsync;
 module.exports.ObjectId = ObjectId;
 module.exports.Descending = Descending;
 module.exports.encodeTuple = encodeTuple;

@@ -53,8 +53,9 @@ struct database {
     dev_t device;         /* and which file that was: another may have its name by now */
     ino_t file;
     sdb_db *db;
+    sdb_db *_Atomic archiver; /* NULL, `db` or a second handle (bridge_archive.h) */
     uint64_t id;          /* unlike its address, never used again */
-    atomic_uint uses;     /* lowered only under the lock of the table of databases */
+    atomic_uint uses;     /* reaches 0 only under the lock of the table of databases */
     pthread_mutex_t mutex; /* of what follows */
     pthread_cond_t freed;
     sqlite3 *writer;      /* NULL: nobody writes */

@@ -52,9 +52,11 @@ static void free_database(struct database *d)
 {
     /* After a fork, the parent's threads may appear to be waiting on these. */
     if (d->forks == shim_forks) {
+        sdb_db *second = d->archiver == d->db ? NULL : d->archiver;
         const sdb_status closed = sdb_close(d->db);
 
         if (closed != SDB_OK) sqlite3_log(SQLITE_IOERR, "%s", sdb_errmsg());
+        if (sdb_close(second) != SDB_OK) sqlite3_log(SQLITE_IOERR, "%s", sdb_errmsg());
         if (d->temporary && (!d->scratch_vfs || shim_scratch_end(d, closed)))
             (void)unlink(d->temporary);
         (void)pthread_mutex_destroy(&d->mutex);
@@ -83,6 +85,7 @@ static struct database *new_database(void)
 static sdb_status open_handle(const struct place *place, const char *path, sdb_options *options,
                               sdb_db **out)
 {
+    if (place->archive) return shim_open_archived(place, path, options, out);
     const sdb_status status = sdb_open(place->memory ? ":memory:" : path, options, out);
     const int error = status == SDB_OK ? 0 : sdb_errno();
 
@@ -90,15 +93,6 @@ static sdb_status open_handle(const struct place *place, const char *path, sdb_o
         return status;
     options->flags |= SDB_OPEN_NO_LOCKS | (place->readonly ? SDB_OPEN_READONLY : 0);
     return sdb_open(path, options, out);
-}
-
-static void log_if_unarchived(sdb_db *db)
-{
-    sdb_log_archive_info archive = {.size = sizeof archive};
-    const sdb_status status = sdb_log_archive_stat(db, &archive);
-
-    if (status != SDB_OK || archive.warning[0])
-        sqlite3_log(SQLITE_WARNING, "%s", status == SDB_OK ? archive.warning : sdb_errmsg());
 }
 
 static int open_database(sqlite3 *db, const struct place *place, const char *path,
@@ -128,6 +122,7 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
     code = shim_open_sqlite_file(db, place, path, d);
     if (code == SQLITE_OK && !d->db)
         code = shim_note_open(db, open_handle(place, path, &options, &d->db));
+    if (place->archive) d->archiver = d->db;
     d->for_readers |= place->readonly && options.flags & SDB_OPEN_NO_LOCKS;
     d->readonly = code == SQLITE_OK && sdb_is_readonly(d->db);
     if (code == SQLITE_OK && !place->memory && stat(path, &about) == 0) {
@@ -139,7 +134,7 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
         return code;
     }
     if (!place->memory && !place->readonly && !d->readonly && shim_has_logger())
-        log_if_unarchived(d->db);
+        shim_log_if_unarchived(d->db);
     *out = d;
     return SQLITE_OK;
 }
@@ -279,7 +274,7 @@ int shim_find_database(sqlite3 *db, const struct place *place, struct database *
     return code;
 }
 
-static void leave_database(struct database *d)
+void shim_leave_database(struct database *d)
 {
     struct database **at = &databases;
 
@@ -325,7 +320,7 @@ static sdb_status attach(void *context, const char *path, sdb_db **out_db)
     if (code == SQLITE_OK) code = name_database(db, &place, a->database, &a->filename);
     free(place.name);
     if (code != SQLITE_OK) {
-        if (a && a->database) leave_database(a->database);
+        if (a && a->database) shim_leave_database(a->database);
         free(a);
         if (code == SQLITE_CANTOPEN && strcmp(db->message, sqlite3_errstr(code)) == 0)
             (void)shim_failf(db, code, "unable to open database: %s", path);
@@ -366,7 +361,7 @@ static void detach(void *context, sdb_db *of)
     a = *at;
     *at = a->next;
     shim_txn_leave(context, &a->hold);
-    leave_database(a->database);
+    shim_leave_database(a->database);
     free(a->filename);
     free(a);
 }
@@ -554,7 +549,7 @@ static void leave(sqlite3 *db)
     db->filename = NULL;
     if (!db->database) return;
     shim_txn_leave(db, &db->own);
-    leave_database(db->database);
+    shim_leave_database(db->database);
     db->database = NULL;
 }
 
@@ -599,7 +594,7 @@ static int replace_main(sqlite3 *db, struct database *d)
     sdb__compatibility_share(db->sql, d->db);
     shim_readers_switch(db, d);
     shim_txn_leave(db, &db->own);
-    leave_database(db->database);
+    shim_leave_database(db->database);
     db->database = d;
     shim_txn_join(db, &db->own, d);
     return SQLITE_OK;
@@ -659,7 +654,7 @@ int shim_reopen(sqlite3 *db, const struct place *place)
     struct database *d;
     int code = shim_find_database(db, place, &d);
 
-    if (code == SQLITE_OK && (code = replace_main(db, d)) != SQLITE_OK) leave_database(d);
+    if (code == SQLITE_OK && (code = replace_main(db, d)) != SQLITE_OK) shim_leave_database(d);
     return code;
 }
 

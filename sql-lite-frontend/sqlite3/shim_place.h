@@ -16,6 +16,7 @@ struct place {
     sdb_backend backend; /* SDB_BACKEND_AUTO: the connection's */
     sqlite3_vfs *vfs;    /* NULL: the built-in one */
     const sdb_encryption_key *key; /* NULL: none */
+    struct bridge_archive_request *archive; /* NULL: none */
 };
 
 /* `vfs` may be NULL. Errors are reported on `db` (shim_place.c). */
@@ -38,6 +39,13 @@ int shim_vfs_fetch(sqlite3 *db, const struct place *place, char **out_image, cha
 int shim_scratch_begin(sqlite3 *db, sqlite3_vfs *vfs, struct database *d);
 /* Writes it back, given the result of sdb_close. False: that failed, and the copy must be kept. */
 bool shim_scratch_end(const struct database *d, sdb_status closed);
+
+/* sdb_open for a place that has an archive. These two are in ext/shim_archive.c. */
+sdb_status shim_open_archived(const struct place *place, const char *path,
+                              const sdb_options *options, sdb_db **out);
+void shim_log_if_unarchived(sdb_db *db);
+/* Ends one use of a handle, and closes it after the last (shim_open.c). */
+void shim_leave_database(struct database *d);
 
 /* Reports a failure of sdb_open or of a conversion (shim_open.c). */
 int shim_note_open(sqlite3 *db, sdb_status status);

@@ -128,7 +128,15 @@ function flag(given, key, fallback = false) {
   return key in given ? boolean(given[key], `the option "${key}"`) : fallback;
 }
 
+/** @param {unknown} key @returns {Buffer | null} the text that sqlite3_key takes */
+function encryptionKey(key) {
+  if (key === undefined) return null;
+  if (Buffer.isBuffer(key) && key.length === 32) return Buffer.from(`x'${key.toString('hex')}'`);
+  if (typeof key === 'string' && key) return Buffer.from(key);
+  throw new TypeError('the option "key" must be a passphrase or a Buffer of 32 bytes');
+}
+
 module.exports = {
   string, name, bytes, boolean, count, positive, callable, optional, isPlainObject, options, flag,
-  synchronous, buffer, choice, list, pairs,
+  synchronous, buffer, choice, list, pairs, key: encryptionKey,
 };

@@ -36,14 +36,6 @@ const COMPATIBILITY_RULE = 'the option "compatibility" must be one of 0.3, 0.4, 
 const VIRTUAL_TABLES = `SELECT name FROM pragma_table_list
   WHERE schema = 'main' AND type = 'virtual' ORDER BY name`;
 
-/** @param {unknown} key @returns {Buffer | null} the text that sqlite3_key takes */
-function readKey(key) {
-  if (key === undefined) return null;
-  if (Buffer.isBuffer(key) && key.length === 32) return Buffer.from(`x'${key.toString('hex')}'`);
-  if (typeof key === 'string' && key) return Buffer.from(key);
-  throw new TypeError('the option "key" must be a passphrase or a Buffer of 32 bytes');
-}
-
 /** @param {unknown} source @param {unknown} options */
 function readSettings(source, options) {
   const image = Buffer.isBuffer(source) ? source : null, given = check.options(options);
@@ -62,7 +54,7 @@ function readSettings(source, options) {
     throw new TypeError('Cannot open database because the directory does not exist');
   }
   return {
-    name, file, image, memory, readonly, snapshotReads, key: readKey(given.key),
+    name, file, image, memory, readonly, snapshotReads, key: check.key(given.key),
     dialect: given.dialect == null ? null
       : check.choice(given.dialect, 'the option "dialect"', DIALECTS),
     compatibility: given.compatibility ?? null,

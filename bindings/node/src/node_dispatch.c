@@ -56,6 +56,7 @@ void dispatch_init(void)
     };
     static const struct operation *const lists[] = {
         database_operations, statement_operations, function_operations, table_operations,
+        archive_operations,
         keyspace_operations, document_operations, cypher_operations, queue_operations,
         history_operations, topic_operations, bucket_operations, link_operations,
         tuple_operations, job_operations, NULL,

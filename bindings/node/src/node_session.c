@@ -43,7 +43,12 @@ sdb_status session_check_may_write(struct session *s)
 
 sdb_status session_fail(struct session *s, int sqlite_code)
 {
-    put_failure(s, sqlite_code, sqlite3_errstr(sqlite_code));
+    return session_fail_with(s, sqlite_code, sqlite3_errstr(sqlite_code));
+}
+
+sdb_status session_fail_with(struct session *s, int sqlite_code, const char *message)
+{
+    put_failure(s, sqlite_code, message);
     return SDB_INVALID;
 }
 

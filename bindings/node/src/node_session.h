@@ -86,7 +86,7 @@ struct operation {
 extern const struct operation database_operations[], statement_operations[],
     function_operations[], table_operations[], keyspace_operations[], document_operations[],
     cypher_operations[], queue_operations[], history_operations[], topic_operations[],
-    bucket_operations[], tuple_operations[], job_operations[];
+    bucket_operations[], tuple_operations[], job_operations[], archive_operations[];
 
 /* Makes the session ready for requests, once `db` is open. */
 void session_attach(struct session *s);
@@ -103,6 +103,7 @@ sdb_status session_check(struct session *s, int sqlite_code);
 sdb_status session_note(struct session *s, sdb_status status);
 sdb_status session_check_may_write(struct session *s);
 sdb_status session_fail(struct session *s, int sqlite_code);
+sdb_status session_fail_with(struct session *s, int sqlite_code, const char *message);
 /* Empties the reply, for another attempt. */
 void session_begin_reply(struct session *s);
 

@@ -2,6 +2,7 @@
 // Only compiled: index.d.ts accepts typical programs, and declares exactly the members that exist.
 import Database, { Database as Named, ObjectId, SqliteError } from '../index.js';
 import { Descending, decodeTuple, encodeTuple } from '../index.js';
+import type { openArchive } from '../lib/archive.js';
 import type { Bucket } from '../lib/bucket.js';
 import type { ChangeStream } from '../lib/changes.js';
 import type { Collection } from '../lib/collection.js';
@@ -17,6 +18,7 @@ import type { Topic } from '../lib/topic.js';
 type Unmatched<A, B> = Exclude<keyof A | keyof B, (keyof A & keyof B) | symbol>;
 declare const unmatched:
   | Unmatched<Implementation, Database> | Unmatched<Statement, Database.Statement>
+  | Unmatched<ReturnType<typeof openArchive>, Database.Archive>
   | Unmatched<Keyspace, Database.Keyspace> | Unmatched<Collection, Database.Collection>
   | Unmatched<KeyCursor, Database.KeyCursor> | Unmatched<Snapshot, Database.Snapshot>
   | Unmatched<ChangeStream, Database.ChangeStream> | Unmatched<Topic, Database.Topic>

@@ -10,6 +10,16 @@ The SQL interface is that of the sqlite3 module. See Connection for the rest.
 """
 
 from . import _exit, _native
+from ._archive import (
+    Archive as Archive,
+    ArchiveGeneration as ArchiveGeneration,
+    ArchiveStatus as ArchiveStatus,
+    RestoreResult as RestoreResult,
+    S3Options as S3Options,
+    list_archive as list_archive,
+    open_archive as open_archive,
+    restore_archive as restore_archive,
+)
 from ._blob import Blob as Blob
 from ._bucket import Bucket as Bucket, ObjectInfo as ObjectInfo
 from ._changes import Change as Change, ChangeStream as ChangeStream, Commit as Commit

@@ -24,7 +24,7 @@ from ._snapshot import Snapshot, SnapshotInfo
 from ._tasks import Block, synchronous
 from ._topic import Topic
 from ._turns import Turns
-from ._values import Duration, check_range, milliseconds, setting_ms
+from ._values import Duration, check_range, key_text, milliseconds, setting_ms
 from ._writers import Writers
 
 LEGACY_TRANSACTION_CONTROL = -1
@@ -112,11 +112,7 @@ class Connection(Defining):
         self._variable_frames: dict[str, weakref.ref[_native.Cursor]] = {}
 
     def _unlock(self, key: str | bytes) -> None:
-        if isinstance(key, bytes) and len(key) == 32:
-            key = f"x'{key.hex()}'"
-        if not isinstance(key, str) or not key or "\0" in key:
-            raise ValueError("key must be a passphrase without NUL, or 32 bytes")
-        super().execute("PRAGMA key = '" + key.replace("'", "''") + "'").close()
+        super().execute("PRAGMA key = '" + key_text(key).replace("'", "''") + "'").close()
         super().execute("SELECT 1").close()  # this reports a wrong key
 
     @property

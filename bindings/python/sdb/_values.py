@@ -59,6 +59,15 @@ def setting_ms(duration: Duration | None) -> int:
     return 0 if duration is None else max(1, milliseconds(duration))
 
 
+def key_text(key: str | bytes) -> str:
+    """Convert an encryption key to the text that PRAGMA key takes."""
+    if isinstance(key, bytes) and len(key) == 32:
+        return f"x'{key.hex()}'"
+    if not isinstance(key, str) or not key or "\0" in key:
+        raise ValueError("key must be a passphrase without NUL, or 32 bytes")
+    return key
+
+
 def expiry_after(ttl: Duration) -> int:
     return clock.time_ns() // 1_000_000 + milliseconds(ttl)
 

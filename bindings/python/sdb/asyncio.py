@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 import sdb
 
 from . import _frame_names, _tasks
+from ._async_archive import Archive, list_archive, open_archive, restore_archive
 from ._async_jobs import JobCall, JobRunner, Jobs
 from ._async_objects import Call, Cursor, Proxy, Queue, check_row_factory, is_query
 from ._connection import Path
@@ -25,6 +26,7 @@ from ._values import Duration, check_range
 from ._worker import Worker
 
 __all__ = ["Connection", "Cursor", "JobCall", "JobRunner", "Jobs", "Queue", "connect"]
+__all__ += ["Archive", "list_archive", "open_archive", "restore_archive"]
 
 T = TypeVar("T")
 

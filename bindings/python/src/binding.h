@@ -56,7 +56,8 @@ extern PyType_Spec connection_spec, cursor_spec, handle_spec, keyspace_spec, row
 extern PyMethodDef arrow_functions[], blob_functions[], callback_functions[], copy_functions[],
     cypher_functions[], document_functions[], exit_functions[], function_functions[],
     queue_functions[], range_functions[], reader_functions[], snapshot_functions[],
-    storage_functions[], tuple_functions[], watcher_functions[], job_functions[];
+    storage_functions[], tuple_functions[], watcher_functions[], job_functions[],
+    archive_functions[];
 
 /* The last step of every tp_dealloc. */
 void object_free(void *object);

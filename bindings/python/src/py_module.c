@@ -83,6 +83,7 @@ static void count_fork(void)
 static bool fill_module(PyObject *self)
 {
     PyMethodDef *const tables[] = {
+        archive_functions,
         arrow_functions,    blob_functions,     callback_functions, copy_functions,
         cypher_functions,   document_functions, function_functions, queue_functions,
         range_functions,    exit_functions,     snapshot_functions, storage_functions,
