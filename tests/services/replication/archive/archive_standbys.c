@@ -65,7 +65,7 @@ START_TEST(standbys_succeed_each_other_without_a_gap)
         add_steps(round % 2 ? plain : next->db, 2, 100);
         MUST(sdb_archive_flush(next->db, PATIENCE_MS));
         ck_assert(!machine_status(next).has_gap);
-        ck_assert_uint_eq(restored_steps(NULL), 2 * (round + 1));
+        ck_assert_uint_eq(restored_steps(NULL), 2 * round + 2);
         start_worker(&workers[round % 3]);
     }
     MUST(sdb_close(plain));
@@ -105,7 +105,7 @@ START_TEST(writer_takes_the_file_from_an_owner_without_archive)
         ck_assert_uint_eq(restored_steps(NULL), 3 * round - 1);
         add_steps(plain, 1, 100);
         MUST(machine_close(&writer));
-        ck_assert_uint_eq(restored_steps(NULL), 3 * round);
+        ck_assert_uint_eq(restored_steps(NULL), steps_in(plain));
     }
     MUST(sdb_close(plain));
 }
