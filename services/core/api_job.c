@@ -15,7 +15,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
-#include "index/kv/core/priority.h"
+#include "index/kv/core/retry_policy.h"
 #include "services/core/jobs.h"
 #include "services/core/request_write.h"
 #include "services/core/server_parts.h"
@@ -171,9 +171,8 @@ static sdb_status run_transaction(struct attempt *attempt)
     return outcome;
 }
 
-static sdb_status try_transaction(void *context)
+static sdb_status try_transaction(struct attempt *attempt)
 {
-    struct attempt *attempt = context;
     const struct priority_watch outer =
         sdb__priority_watch((struct priority_watch){api_job_poll, attempt->job});
     sdb_status status;
@@ -185,10 +184,9 @@ static sdb_status try_transaction(void *context)
     return status;
 }
 
-static int is_conflict(void *context, sdb_status status)
+static bool ends_pause(void *job)
 {
-    (void)context;
-    return status == SDB_CONFLICT;
+    return is_interrupted(job);
 }
 
 sdb_status sdb__api_job_transaction(struct api_job *job, bool is_serializable,
@@ -197,17 +195,24 @@ sdb_status sdb__api_job_transaction(struct api_job *job, bool is_serializable,
     struct attempt attempt = {.write = {.request = job->request, .out = &job->out,
                                         .http_status = &job->http_status, .run = call_step},
                               .job = job, .fn = fn, .is_serializable = is_serializable};
-    sdb_retry_options options = SDB_RETRY_OPTIONS_INIT;
+    const struct retry_limits limits = {.timeout_ms = job->timeout_ms};
+    const uint64_t begun_ns = sdb__clock_now_ns();
+    sdb_status status;
 
     attempt.write.context = &attempt;
     TRY(sdb__idempotency_prepare(job->request));
-    options.first_ns = NET_MS / 10;
-    options.most_ns = 20 * NET_MS;
-    options.within_ns = job->timeout_ms * NET_MS;
-    options.is_passing = is_conflict;
-    options.is_cancelled = is_interrupted;
-    options.context = job;
-    return sdb_retry_call(&options, (sdb_call){try_transaction, &attempt});
+    while ((status = try_transaction(&attempt)) == SDB_CONFLICT) {
+        const uint64_t elapsed_ns = sdb__clock_now_ns() - begun_ns;
+        const struct retry_decision next =
+            sdb__retry_decide(&limits, &attempt.contention, elapsed_ns);
+
+        /* An attempt at the time limit could only time out, which would hide the conflict. */
+        if (next.action == RETRY_GIVE_UP || elapsed_ns + next.pause_ns >= job->timeout_ms * NET_MS)
+            break;
+        if (!sdb__clock_sleep_unless(next.pause_ns, ends_pause, job))
+            return sdb__status_add(SDB_CANCELLED, "cancelled while waiting to retry");
+    }
+    return status;
 }
 
 /* Replaces the engine's message where the server knows the cause better. */

@@ -49,7 +49,8 @@ struct server_write {
     struct server_write *next;
     sdb_status status; /* of `run` */
     char *message;
-    unsigned attempts;
+    unsigned conflicts;
+    bool runs_alone; /* in a batch of its own */
     uint64_t submitted_ms, arrival_ms; /* the first excludes earlier waits, and adds its runs */
 };
 

@@ -8,8 +8,6 @@
 #include "index/kv/core/expiry_clock.h"
 #include "services/core/write_batch.h"
 
-enum { WRITE_ATTEMPTS_MAX = 100 };
-
 /* It belongs to the writer from sdb__writer_submit until `finish_task` runs on the loop. */
 struct write_batch {
     struct server_write *first;
@@ -36,6 +34,9 @@ struct writer {
     struct write_batch *batch; /* until the thread takes it */
     bool is_stopping;
 };
+
+/* Counts a conflict of the write, and returns whether it runs again. */
+bool sdb__write_retries(struct server_write *write);
 
 sdb_status sdb__writer_start(sdb_server *server);
 /*

@@ -8,8 +8,6 @@ const { Statement } = require('./statement');
 const { callSynchronous, checkNotAsync } = require('./synchronous-call');
 
 const SAVEPOINT = '"sdb transaction"';
-const PAUSE_MAX_MS = 100;
-const RETRY_TIMEOUT_MS = 10000;
 
 /** @param {number} ms */
 const sleep = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
@@ -104,18 +102,17 @@ class Transactions {
    */
   runWithRetries(body, timeout) {
     const connection = this.#connection;
-    const deadline = performance.now() + (timeout ?? RETRY_TIMEOUT_MS);
-    const lastSureAttempt = timeout === undefined ? 1 : 0;
+    const firstBegun = performance.now();
     checkNotAsync(body);
     connection.ready();
     const isNested = connection.inTransaction;
-    for (let attempt = 0, longest = 0; ; attempt++) {
+    for (let attempt = 0, longest = 0, locks = false; ; attempt++) {
       let begun = performance.now();
       let isRequesting = attempt > 0;
       try {
-        // A retry takes the write lock first. Priority also stops writers that ignore that lock.
+        // Priority also stops the writers that ignore the write lock.
         if (attempt) connection.call(Op.requestPriority, attempt, Math.ceil(longest));
-        return this.run(attempt ? 'BEGIN IMMEDIATE' : null, () => {
+        return this.run(locks ? 'BEGIN IMMEDIATE' : null, () => {
           begun = performance.now();
           isRequesting = false;
           return this.#callGuarded(body);
@@ -124,9 +121,13 @@ class Transactions {
         if (isRequesting) connection.call(Op.requestPriority, 0, 0); // BEGIN has failed
         const isConflict = error instanceof SqliteError && error.code.startsWith('SQLITE_BUSY');
         if (!isConflict || isNested) throw error;
-        if (attempt >= lastSureAttempt && performance.now() >= deadline) throw error;
         longest = Math.max(longest, performance.now() - begun);
-        if (attempt) sleep(Math.random() * Math.min(2 ** attempt, PAUSE_MAX_MS));
+        const spentUs = Math.floor((performance.now() - firstBegun) * 1000);
+        const decision = connection.call(Op.afterConflict, attempt + 1, spentUs, timeout ?? null);
+        const pause = decision.value();
+        if (pause === null) throw error;
+        locks = Boolean(decision.number());
+        if (pause) sleep(Number(pause));
       }
     }
   }

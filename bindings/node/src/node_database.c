@@ -5,6 +5,7 @@
 #include <sdb/encryption.h>
 
 #include "bindings/node/src/node_session.h"
+#include "index/kv/core/retry_policy.h"
 
 enum { DBCONFIG_LOAD_EXTENSION = 1005 }; /* enables the C call, but not the SQL function */
 
@@ -91,6 +92,22 @@ static sdb_status request_priority(struct session *s, struct wire_reader *in)
 
     (void)s;
     bridge_request_priority(conflicts, (uint32_t)take_count(in));
+    return SDB_OK;
+}
+
+/* conflicts, microseconds so far, timeout or NULL. Gives the pause in ms or NULL, and the lock. */
+static sdb_status after_conflict(struct session *s, struct wire_reader *in)
+{
+    const struct contention contention = {.conflicts = (unsigned)take_count(in)};
+    const uint64_t elapsed_ns = take_count(in) * 1000;
+    const bool is_default = take_tag(in, TAG_NULL);
+    const struct retry_limits limits = {is_default ? RETRY_DEFAULT_TIMEOUT_MS : take_count(in),
+                                        .attempts = is_default ? 2 : 1, .lock_after = 1};
+    const struct retry_decision next = sdb__retry_decide(&limits, &contention, elapsed_ns);
+
+    if (next.action == RETRY_GIVE_UP) put_tag(&s->reply, TAG_NULL);
+    else put_real(&s->reply, (double)next.pause_ns / 1e6);
+    put_int(&s->reply, next.action == RETRY_LOCK);
     return SDB_OK;
 }
 
@@ -194,6 +211,7 @@ const struct operation database_operations[] = {
     {"isStale", is_stale, ACCESS_NONE},
     {"allowSchemaWrites", allow_schema_writes, ACCESS_NONE},
     {"beginConcurrent", begin_concurrent, ACCESS_NONE},
+    {"afterConflict", after_conflict, ACCESS_NONE},
     {"requestPriority", request_priority, ACCESS_NONE},
     {"rollBack", roll_back, ACCESS_NONE},
     {"release", release_slot, ACCESS_NONE},

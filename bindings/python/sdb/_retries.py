@@ -1,32 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The policy by which run_transaction repeats a transaction."""
+"""Carries out for run_transaction what the library decides after a conflict."""
 
-import random
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 
+from . import _native
 from ._values import Duration, milliseconds
-
-_CONCURRENT_ATTEMPTS = 3
-_DEFAULT_TIMEOUT_MS = 10_000
-_jitter = random.SystemRandom()  # leaves the program's own random sequence alone
 
 
 class Retries:
     """When and how a transaction is repeated after a conflict."""
 
     def __init__(self, timeout: Duration | None) -> None:
-        timeout_ms = _DEFAULT_TIMEOUT_MS if timeout is None else milliseconds(timeout)
-        self._deadline = time.monotonic() + timeout_ms / 1000
-        self._min_attempts = _CONCURRENT_ATTEMPTS + 2 if timeout is None else 1
-        self._conflicts = 0
-        self._begun = time.monotonic()
-        self._longest_ms = 0
-
-    @property
-    def locks(self) -> bool:
-        return self._conflicts >= _CONCURRENT_ATTEMPTS
+        self.locks = False  # whether the next attempt takes the write lock
+        self._timeout_ms = -1 if timeout is None else milliseconds(timeout)
+        self._first_begun = self._begun = time.monotonic_ns()
+        self._conflicts = self._longest_ms = 0
 
     def attempt(
         self, block: AbstractContextManager[object], request_priority: Callable[[int, int], None]
@@ -44,14 +34,17 @@ class Retries:
                 stack.enter_context(block)
             finally:
                 request_priority(0, 0)
-            self._begun = time.monotonic()
+            self._begun = time.monotonic_ns()
             yield
 
     def pause_after(self, conflict: Exception) -> float:
         """Return the seconds until the next attempt, or raise the conflict after the timeout."""
-        now = time.monotonic()
+        now = time.monotonic_ns()
         self._conflicts += 1
-        if now >= self._deadline and self._conflicts >= self._min_attempts:
+        self._longest_ms = max(self._longest_ms, (now - self._begun) // 1_000_000)
+        decision = _native.after_conflict(
+            self._conflicts, now - self._first_begun, self._timeout_ms)
+        if decision is None:
             raise conflict
-        self._longest_ms = max(self._longest_ms, int((now - self._begun) * 1000))
-        return _jitter.uniform(0, 0.00025 * 2 ** min(self._conflicts, 9))
+        self.locks, pause = decision
+        return pause

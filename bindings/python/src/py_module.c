@@ -2,6 +2,8 @@
 /* py_module.c: the entry point of sdb._native, and the functions that need no connection. */
 #include "bindings/python/src/binding.h"
 
+#include "index/kv/core/retry_policy.h"
+
 #include <pthread.h>
 
 struct module_state module;
@@ -51,7 +53,27 @@ static PyObject *enable_callback_tracebacks(PyObject *Py_UNUSED(self), PyObject 
     return none_if(is_on >= 0);
 }
 
+/* With the limits that run_transaction documents. A negative timeout is the default. */
+static PyObject *after_conflict(PyObject *Py_UNUSED(self), PyObject *args)
+{
+    struct retry_limits limits = {RETRY_DEFAULT_TIMEOUT_MS, .attempts = 5, .lock_after = 3};
+    struct contention contention = {0};
+    long long elapsed_ns = 0, timeout_ms = 0;
+
+    if (!PyArg_ParseTuple(args, "ILL", &contention.conflicts, &elapsed_ns, &timeout_ms))
+        return NULL;
+    if (timeout_ms >= 0)
+        limits = (struct retry_limits){(uint64_t)timeout_ms, .lock_after = limits.lock_after};
+    const struct retry_decision next =
+        sdb__retry_decide(&limits, &contention, (uint64_t)elapsed_ns);
+
+    if (next.action == RETRY_GIVE_UP) return Py_NewRef(Py_None);
+    return Py_BuildValue("Nd", PyBool_FromLong(next.action == RETRY_LOCK),
+                         (double)next.pause_ns / 1e9);
+}
+
 static PyMethodDef module_functions[] = {
+    {"after_conflict", after_conflict, METH_VARARGS, NULL},
     {"is_complete", is_complete, METH_VARARGS, NULL},
     {"adapt_base_types", adapt_base_types, METH_NOARGS, NULL},
     {"enable_callback_tracebacks", enable_callback_tracebacks, METH_O,

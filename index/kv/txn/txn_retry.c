@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* txn_retry.c: runs a transaction again after a conflict, with pauses and then with priority. */
+#include "index/kv/core/retry_policy.h"
+
+#include <assert.h>
+
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "engine/guard/backoff.h"
 #include "index/kv/core/above.h"
 #include "index/kv/txn/priority_wait.h"
 #include "index/kv/txn/txn.h"
 
-enum { RUN_TIMEOUT_MS = 10000, RUN_PAUSE_FIRST_NS = 20000, RUN_PAUSE_MOST_NS = 20000000 };
+/* A caller that will take a lock has few attempts to avoid that, so its pauses start longer. */
+enum { PAUSE_FIRST_NS = 20000, PAUSE_FIRST_WITH_LOCK_NS = 500000, PAUSE_MAX_NS = 20000000 };
 /*
  * A transaction gets priority after so many conflicts, or when their number times its longest
  * attempt reaches that time. Short ones that contend for a hot key do better with pauses alone.
@@ -22,6 +28,28 @@ static uint64_t lease_ns(const struct contention *contention)
         contention->conflicts * contention->longest_ns < PRIORITY_AFTER_MS * SDB_MS_NS)
         return 0;
     return LEASE_FACTOR * contention->longest_ns + LEASE_MIN_MS * SDB_MS_NS;
+}
+
+struct retry_decision sdb__retry_decide(const struct retry_limits *limits,
+                                        const struct contention *contention, uint64_t elapsed_ns)
+{
+    const unsigned conflicts = contention->conflicts, lock_after = limits->lock_after;
+    const uint64_t timeout_ns =
+        limits->timeout_ms < UINT64_MAX / SDB_MS_NS ? limits->timeout_ms * SDB_MS_NS : UINT64_MAX;
+    const uint64_t left_ns = elapsed_ns < timeout_ns ? timeout_ns - elapsed_ns : 0;
+    uint64_t seed = sdb__clock_now_ns() ^ (uintptr_t)contention; /* unlike another thread's */
+
+    assert(conflicts > 0);
+    if (!left_ns && conflicts >= limits->attempts &&
+        contention->priority_conflicts >= limits->priority_attempts)
+        return (struct retry_decision){RETRY_GIVE_UP, 0};
+    if (conflicts == lock_after) return (struct retry_decision){RETRY_LOCK, 0}; /* it queues */
+    const uint64_t first_ns = lock_after ? PAUSE_FIRST_WITH_LOCK_NS : PAUSE_FIRST_NS;
+    const uint64_t pause_ns =
+        random_below(&seed, sdb__retry_backoff(first_ns, PAUSE_MAX_NS, conflicts));
+
+    return (struct retry_decision){lock_after && conflicts > lock_after ? RETRY_LOCK : RETRY_PAUSE,
+                                   pause_ns < left_ns ? pause_ns : left_ns};
 }
 
 void sdb__contention_request(const struct contention *contention)
@@ -59,16 +87,11 @@ void sdb__attempt_end(struct contention *contention, sdb_status status)
 sdb_status sdb__txn_try(sdb_status (*fn)(void *context, bool *out_again), void *context,
                         unsigned timeout_ms)
 {
-    sdb_retry_options options = SDB_RETRY_OPTIONS_INIT;
-    sdb_retry retry;
+    struct retry_limits limits = {.timeout_ms = timeout_ms ? timeout_ms : RETRY_DEFAULT_TIMEOUT_MS,
+                                  .priority_attempts = timeout_ms ? 0 : PRIORITY_ATTEMPTS_MIN};
     struct contention contention = {0};
     const uint64_t begun = sdb__clock_now_ns();
-    uint64_t pause;
 
-    options.first_ns = RUN_PAUSE_FIRST_NS;
-    options.most_ns = RUN_PAUSE_MOST_NS;
-    options.within_ns = (timeout_ms ? timeout_ms : RUN_TIMEOUT_MS) * SDB_MS_NS;
-    sdb_retry_begin(&retry, &options, begun, begun ^ (uintptr_t)&retry); /* unlike another's */
     for (uint64_t now_ns = begun;; now_ns = sdb__clock_now_ns()) {
         const uint64_t losses = sdb__guest_losses();
         bool again = false;
@@ -76,14 +99,13 @@ sdb_status sdb__txn_try(sdb_status (*fn)(void *context, bool *out_again), void *
 
         sdb__attempt_begin(&contention, now_ns);
         status = fn(context, &again);
-        const bool has_given_way = end_attempt(&contention, status);
-
+        if (end_attempt(&contention, status)) limits.attempts = contention.conflicts + 1;
         if (status != SDB_CONFLICT || (!again && losses == sdb__guest_losses())) return status;
-        if (sdb_retry_again(&retry, sdb__clock_now_ns(), &pause))
-            sdb__clock_sleep_ns(pause);
-        else if (!has_given_way &&
-                 (timeout_ms || contention.priority_conflicts >= PRIORITY_ATTEMPTS_MIN))
-            return status;
+        const struct retry_decision next =
+            sdb__retry_decide(&limits, &contention, sdb__clock_now_ns() - begun);
+
+        if (next.action == RETRY_GIVE_UP) return status;
+        if (next.pause_ns) sdb__clock_sleep_ns(next.pause_ns);
     }
 }
 

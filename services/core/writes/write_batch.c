@@ -23,11 +23,7 @@
 #include "index/kv/core/database.h"
 #include "services/core/server_parts.h"
 
-enum {
-    BATCH_WRITES = 1024,
-    LARGE_BATCH = 24,
-    SHARED_ATTEMPTS = 3 /* later ones run alone */
-};
+enum { BATCH_WRITES = 1024, LARGE_BATCH = 24 };
 
 /* For another thread's commit to be applied, after a conflict with it. */
 #define PAUSE_NS NET_MS
@@ -112,7 +108,8 @@ void sdb__write_submit(sdb_server *server, struct server_write *write)
 
     if (batcher->expected && !--batcher->expected)
         sdb__timer_stop(server->loop, &batcher->pause_timer);
-    write->attempts = 0;
+    write->conflicts = 0;
+    write->runs_alone = false;
     write->message = NULL;
     hold_for_write(server, write);
     append_write(batcher, write);
@@ -164,8 +161,8 @@ static void start_batch(void *context)
 
     batcher->expected = 0;
     if (!last || batcher->batch.first) return;
-    for (size_t count = 1; count < BATCH_WRITES && last->attempts < SHARED_ATTEMPTS && last->next &&
-                           last->next->attempts < SHARED_ATTEMPTS; count++)
+    for (size_t count = 1; count < BATCH_WRITES && !last->runs_alone && last->next &&
+                           !last->next->runs_alone; count++)
         last = last->next;
     batcher->batch.first = batcher->first;
     batcher->first = last->next;
@@ -268,11 +265,11 @@ static void retry_batch(sdb_server *server, sdb_status status)
 
     if (first->next) {
         for (struct server_write *write = first; write; write = write->next) {
-            write->attempts = status == SDB_CONFLICT ? write->attempts + 1 : SHARED_ATTEMPTS;
+            if (status != SDB_CONFLICT || !sdb__write_retries(write)) write->runs_alone = true;
             write->state = WRITE_QUEUED;
         }
         requeue_writes(batcher);
-    } else if (status == SDB_CONFLICT && ++first->attempts < WRITE_ATTEMPTS_MAX) {
+    } else if (status == SDB_CONFLICT && sdb__write_retries(first)) {
         batcher->batch.first = NULL;
         append_write(batcher, first);
     } else {

@@ -11,7 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "index/kv/core/above.h"
-#include "index/kv/core/priority.h"
+#include "index/kv/core/retry_policy.h"
 #include "index/kv/txn/commit.h"
 #include "index/kv/txn/txn.h"
 #include "services/core/server_parts.h"
@@ -26,6 +26,17 @@ sdb_status sdb__write_keyspace(sdb_server *server, const char *name, sdb_keyspac
     return status == SDB_IN_DOUBT ? SDB_BUSY : status;
 }
 
+/* A write's lock is a batch of its own, in which no other write can cause a conflict. */
+bool sdb__write_retries(struct server_write *write)
+{
+    static const struct retry_limits limits = {.attempts = RETRY_SERVER_ATTEMPTS, .lock_after = 3};
+    const struct contention contention = {.conflicts = ++write->conflicts};
+    const enum retry_action action = sdb__retry_decide(&limits, &contention, 0).action;
+
+    write->runs_alone |= action == RETRY_LOCK;
+    return action != RETRY_GIVE_UP;
+}
+
 /* Fails if the transaction is no longer usable. */
 static sdb_status run_write(const sdb_server *server, struct server_write *write, sdb_txn *txn)
 {
@@ -36,7 +47,7 @@ static sdb_status run_write(const sdb_server *server, struct server_write *write
     write->status = write->run(write->context, txn);
     write->state = WRITE_RAN;
     if (write->status == SDB_OK) return SDB_OK;
-    if (write->status == SDB_CONFLICT && ++write->attempts < WRITE_ATTEMPTS_MAX)
+    if (write->status == SDB_CONFLICT && sdb__write_retries(write))
         write->state = WRITE_QUEUED;
     else
         write->message = sdb__mem_strdup(server->allocator, sdb_errmsg());
@@ -118,7 +129,7 @@ static void run_batch(sdb_server *server, struct write_batch *batch, struct cont
     struct contention contention = {0};
 
     for (const struct server_write *write = batch->first; write; write = write->next)
-        if (write->attempts > contention.conflicts) contention.conflicts = write->attempts;
+        if (write->conflicts > contention.conflicts) contention.conflicts = write->conflicts;
     if (contention.conflicts) contention.longest_ns = lost->longest_ns;
     batch->outcome = BATCH_FAILED;
     sdb__attempt_begin(&contention, sdb_clock_ns());

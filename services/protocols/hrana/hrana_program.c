@@ -110,7 +110,7 @@ static bool rewind_after_conflict(struct hrana_session *session, struct hrana_st
     if (!retry->is_possible || hrana_in_transaction(session)) return false;
     sdb__attempt_end(&retry->contention, status);
     retry->is_possible = status == SDB_CONFLICT && program->step > 0 &&
-                         retry->contention.conflicts < HRANA_CONFLICT_ATTEMPTS_MAX;
+                         retry_at_once(&retry->contention);
     if (!retry->is_possible) return false;
     for (size_t i = 0; i <= program->step; i++) steps[i].outcome = HRANA_SKIPPED;
     program->step = 0;

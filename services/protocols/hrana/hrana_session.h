@@ -9,10 +9,10 @@
 #ifndef SDB_SERVICES_PROTOCOLS_HRANA_HRANA_SESSION_H
 #define SDB_SERVICES_PROTOCOLS_HRANA_HRANA_SESSION_H
 
-#include "index/kv/core/priority.h"
+#include "index/kv/core/retry_policy.h"
 #include "services/protocols/hrana/hrana_stored.h"
 
-enum { HRANA_PART_BYTES = 128 * 1024, HRANA_CONFLICT_ATTEMPTS_MAX = 100 };
+enum { HRANA_PART_BYTES = 128 * 1024 };
 
 enum hrana_interruption {
     HRANA_UNINTERRUPTED,

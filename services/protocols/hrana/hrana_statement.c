@@ -354,17 +354,17 @@ static sdb_status write_returned_rows(struct hrana_session *session, const struc
 {
     struct buffer *output = &session->call->out.buffer;
     const size_t start = output->size;
-    const unsigned attempts = hrana_in_transaction(session) ? 1 : HRANA_CONFLICT_ATTEMPTS_MAX;
+    const bool is_autocommit = !hrana_in_transaction(session);
     struct contention contention = {0};
-    sdb_status status = SDB_CONFLICT;
+    sdb_status status;
 
-    while (contention.conflicts < attempts && status == SDB_CONFLICT) {
+    do {
         TRY(check_session(session));
         output->size = start;
         sdb__attempt_begin(&contention, sdb__clock_now_ns());
         status = write_result_or_undo(session, step);
         sdb__attempt_end(&contention, status);
-    }
+    } while (status == SDB_CONFLICT && is_autocommit && retry_at_once(&contention));
     return status;
 }
 

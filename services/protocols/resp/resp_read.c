@@ -10,10 +10,11 @@
 
 #include <assert.h>
 
+#include "index/kv/core/retry_policy.h"
 #include "services/protocols/resp/resp_snapshot.h"
 #include "services/protocols/resp/resp_tracking.h"
 
-enum { READ_ATTEMPTS = 100, IDLE_READS_MAX = 64, IDLE_BUFFER_BYTES = 128 * 1024 };
+enum { IDLE_READS_MAX = 64, IDLE_BUFFER_BYTES = 128 * 1024 };
 
 /* ---- on the reader ------------------------------------------------------------------------ */
 
@@ -42,13 +43,15 @@ static sdb_status run_connection_read(void *context)
 {
     struct resp_read *read = context;
     const size_t used = read->used;
-    sdb_status status = SDB_CONFLICT;
+    struct contention contention = {0};
+    sdb_status status;
 
-    for (int attempt = 0; attempt < READ_ATTEMPTS && status == SDB_CONFLICT; attempt++) {
+    do {
         read->used = used;
         sdb__resp_truncate_reply(&read->context->reply, 0);
         status = attempt_read(read);
-    }
+        contention.conflicts += status == SDB_CONFLICT;
+    } while (status == SDB_CONFLICT && retry_at_once(&contention));
     if (status == SDB_OK) return SDB_OK;
     read->used = used;
     read->context->messages.size = 0;
