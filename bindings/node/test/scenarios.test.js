@@ -36,7 +36,8 @@ function callsOn(db, other) {
     'endless-read': read(ENDLESS),
     'endless-write': ({ signal }) => db.execAsync(`INSERT INTO t ${ENDLESS}`, signal),
     begin: (task, mode) => db.transactionAsync(() => new Promise((commit, reject) => {
-      task.onBegun({ commit, fail: () => reject(new RangeError()), inside: new AsyncResource('t') });
+      const fail = () => reject(new RangeError());
+      task.onBegun({ commit, fail, inside: new AsyncResource('task') });
     }), { mode, signal: task.signal }),
     retry(task, conflicts, timeout) {
       let attempts = 0;

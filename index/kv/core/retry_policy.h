@@ -25,6 +25,7 @@ struct retry_decision {
 struct retry_decision sdb__retry_decide(const struct retry_limits *limits,
                                         const struct contention *contention, uint64_t elapsed_ns);
 
+/* For such a loop: whether it makes another attempt. */
 static inline bool retry_at_once(const struct contention *contention)
 {
     const struct retry_limits limits = {.attempts = RETRY_SERVER_ATTEMPTS};
