@@ -57,9 +57,10 @@ def _describe(error: BaseException) -> str:
     return text.replace("\0", " ").encode(errors="replace").decode()
 
 
-class _JobThread(threading.Thread):
+class _JobThread:
     def __init__(self, runner: "JobRunner", names: str) -> None:
-        super().__init__(name="sdb-jobs", daemon=True)  # Python joins others before atexit runs
+        # Python would join any thread but a daemon before atexit can stop it.
+        self.thread = threading.Thread(target=self._run, name="sdb-jobs", daemon=True)
         self._runner = runner
         self._engine = _Clone(runner._connection)
         self._handle = _native.job_runner_open(self._engine, names)
@@ -68,7 +69,7 @@ class _JobThread(threading.Thread):
         self.deadline: float | None = None  # of the function that is running
         self.has_ended = threading.Event()  # an interrupted join() can take a thread for dead
 
-    def run(self) -> None:
+    def _run(self) -> None:
         runner = self._runner
         try:
             while not runner._must_stop() and self._step_or_pause():
@@ -187,8 +188,13 @@ class JobRunner:
         _running.add(self)
         connection._job_runners = (*connection._job_runners, self)
         handle_sigterm()
-        for thread in self._threads:
-            thread.start()
+        try:
+            for thread in self._threads:
+                thread.thread.start()
+        except BaseException:
+            self._threads = [started for started in self._threads if started.thread.ident]
+            self.stop()
+            raise
 
     def _request_stop(self) -> None:
         self._stopping.set()
@@ -218,8 +224,8 @@ class JobRunner:
 
     def _others(self) -> list[_JobThread]:
         """A job that stops its own runner cannot wait, and fork() copies no thread."""
-        is_foreign = self._process != os.getpid() or threading.current_thread() in self._threads
-        return [] if is_foreign else self._threads
+        is_job = any(own.thread is threading.current_thread() for own in self._threads)
+        return [] if is_job or self._process != os.getpid() else self._threads
 
     def stop(self) -> None:
         """Start no more jobs, and wait for those that are running, at most for their timeouts."""

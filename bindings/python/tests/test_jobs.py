@@ -7,6 +7,7 @@ import sys
 import textwrap
 import threading
 import time
+from unittest import mock
 
 import sdb
 import sdb.asyncio
@@ -222,6 +223,12 @@ class StoppingTest(JobTest):
         db.close()
         self.assertEqual(self.outcomes(), ["succeeded"])
         self.assertEqual(self.logged(), [1])
+
+    def test_thread_that_cannot_start_leaves_no_runner(self):
+        with mock.patch("threading.Thread.start", side_effect=RuntimeError):
+            self.assertRaises(RuntimeError, self.jobs.start, concurrency=2)
+        self.assertIs(signal.getsignal(signal.SIGTERM), signal.SIG_DFL)
+        self.db.close()
 
     def test_end_of_the_process_waits_for_the_function(self):
         for name, ending, number, status in [
