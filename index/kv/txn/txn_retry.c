@@ -43,12 +43,14 @@ struct retry_decision sdb__retry_decide(const struct retry_limits *limits,
     if (!left_ns && conflicts >= limits->attempts &&
         contention->priority_conflicts >= limits->priority_attempts)
         return (struct retry_decision){RETRY_GIVE_UP, 0};
-    if (conflicts == lock_after) return (struct retry_decision){RETRY_LOCK, 0}; /* it queues */
+    /* One conflict is no sign of a crowd, and the lock has its own queue. */
+    if (conflicts == 1 && lock_after == 1) return (struct retry_decision){RETRY_LOCK, 0};
     const uint64_t first_ns = lock_after ? PAUSE_FIRST_WITH_LOCK_NS : PAUSE_FIRST_NS;
     const uint64_t pause_ns =
         random_below(&seed, sdb__retry_backoff(first_ns, PAUSE_MAX_NS, conflicts));
+    const bool locks = lock_after && conflicts >= lock_after;
 
-    return (struct retry_decision){lock_after && conflicts > lock_after ? RETRY_LOCK : RETRY_PAUSE,
+    return (struct retry_decision){locks ? RETRY_LOCK : RETRY_PAUSE,
                                    pause_ns < left_ns ? pause_ns : left_ns};
 }
 

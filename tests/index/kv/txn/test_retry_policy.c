@@ -27,9 +27,10 @@ static const struct {
     {{.timeout_ms = 100, .attempts = 5}, 5, 0, MS, RETRY_PAUSE, 320000},
     {{.timeout_ms = 1, .priority_attempts = 3}, 18, 2, MS, RETRY_PAUSE, 0},
     {{.timeout_ms = 1, .priority_attempts = 3}, 19, 3, MS, RETRY_GIVE_UP, 0},
-    /* The first attempt with the lock needs no pause. */
+    /* Only a lock that follows the first conflict comes without a pause. */
+    {{.timeout_ms = 100, .lock_after = 1}, 1, 0, 0, RETRY_LOCK, 0},
     {{.timeout_ms = 100, .lock_after = 3}, 2, 0, 0, RETRY_PAUSE, MS},
-    {{.timeout_ms = 100, .lock_after = 3}, 3, 0, 0, RETRY_LOCK, 0},
+    {{.timeout_ms = 100, .lock_after = 3}, 3, 0, 0, RETRY_LOCK, 2 * MS},
     {{.timeout_ms = 100, .lock_after = 3}, 4, 0, 0, RETRY_LOCK, 4 * MS},
     {{.lock_after = 1}, 1, 0, 0, RETRY_GIVE_UP, 0},
 };
