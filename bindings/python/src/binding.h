@@ -173,6 +173,8 @@ bool connection_join(Connection *c);
 bool connection_check_commit(Connection *c);
 /* Takes over a library connection that has just been opened. */
 void connection_set_database(Connection *self, sqlite3 *db);
+/* The same for a reader or a clone, which gets the options of its original. */
+void connection_set_copy(Connection *self, const Connection *original, sqlite3 *db);
 /* No other thread may be inside the connection. */
 void connection_close_database(Connection *self);
 /* Never returns in a daemon thread once the program has ended (py_exit.c). */

@@ -67,6 +67,16 @@ void connection_set_database(Connection *self, sqlite3 *db)
     watch_progress(self);
 }
 
+void connection_set_copy(Connection *self, const Connection *original, sqlite3 *db)
+{
+    self->cache_size = original->cache_size;
+    self->detect_types = original->detect_types;
+    self->native_types = original->native_types;
+    self->timeout_ms = original->timeout_ms;
+    self->binds_untyped = original->binds_untyped;
+    connection_set_database(self, db);
+}
+
 static bool lock_and_close(Connection *self)
 {
     int code;

@@ -20,12 +20,7 @@ static PyObject *connection_clone(PyObject *Py_UNUSED(self), PyObject *args)
 
     if (ok) {
         bridged_copy_settings(original->db, db);
-        clone->cache_size = original->cache_size;
-        clone->detect_types = original->detect_types;
-        clone->native_types = original->native_types;
-        clone->timeout_ms = original->timeout_ms;
-        clone->binds_untyped = original->binds_untyped;
-        connection_set_database(clone, db);
+        connection_set_copy(clone, original, db);
     }
     connection_leave(original);
     return none_if(ok);

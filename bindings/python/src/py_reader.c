@@ -22,12 +22,7 @@ static PyObject *reader_open(PyObject *Py_UNUSED(self), PyObject *args)
         raise_error(code, sqlite3_errstr(code));
         return NULL;
     }
-    reader->cache_size = parent->cache_size;
-    reader->detect_types = parent->detect_types;
-    reader->native_types = parent->native_types;
-    reader->timeout_ms = parent->timeout_ms;
-    reader->binds_untyped = parent->binds_untyped;
-    connection_set_database(reader, db);
+    connection_set_copy(reader, parent, db);
     return Py_NewRef(Py_None);
 }
 
