@@ -6,6 +6,7 @@ const { spawn } = require('node:child_process');
 const { once } = require('node:events');
 const { test } = require('node:test');
 const { setTimeout: sleep } = require('node:timers/promises');
+const express = require('express');
 const Database = require('sdb');
 const { ENDLESS, PRELUDE, newPath, open, scalar } = require('./helpers');
 
@@ -195,6 +196,24 @@ test('a function that close() interrupts is repeated, even after its last attemp
   const again = open(t, file);
   await work(again, { f() {} });
   deepEqual(outcomes(again), ['succeeded', 'failed', 'failed']);
+});
+
+test('jobs run beside the requests that schedule them', async t => {
+  const db = openWithLog(t), insert = db.prepare('INSERT INTO log VALUES (?)'), errors = [];
+  const f = job => job.transaction(() => insert.runAsync(job.json()));
+  const runner = db.jobs.start({ f }, { concurrency: 2, onError: error => errors.push(error) });
+  const server = express().use(db.middleware()).post('/:n', async ({ params: { n } }, response) => {
+    const action = n % 2 ? { callback: 'f' } : { sql: 'INSERT INTO log VALUES (0 + :payload)' };
+    await db.jobs.scheduleAsync(`j${n}`, { ...action, payload: n });
+    response.sendStatus(n < 20 ? 201 : 409);
+  }).listen(0, '127.0.0.1');
+  t.after(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  const numbers = [...Array(24).keys()], url = `http://127.0.0.1:${server.address().port}`;
+  await Promise.all(numbers.map(n => fetch(`${url}/${n}`, { method: 'POST' })));
+  await until(async () => (await db.jobs.listAsync()).every(job => job.successes));
+  await runner.stop();
+  deepEqual([logged(db), errors], [numbers.slice(0, 20), []]);
 });
 
 test('a signal ends the process after the function', async t => {

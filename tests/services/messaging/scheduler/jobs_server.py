@@ -170,7 +170,11 @@ def check_refusals(server, url):
         refused(server, 400, words, "PUT", "/v1/jobs/bad", {"url": url, **definition})
     refused(server, 404, "no such job", "POST", "/v1/jobs/bad/run")
     refused(server, 400, "job name", "DELETE", "/v1/jobs/sql%00")
-    server.token = server.create_token("read")["token"]
+    scoped = server.request("POST", "/v1/tokens", {"name": "scoped", "scope": "write:table:log"})
+    reader, server.token = server.create_token("read"), scoped["token"]
+    refused(server, 403, "scope", "POST", "/v1/sql", {
+        "sql": "SELECT job_schedule('bad', json_object('in', '0s', 'sql', 'DELETE FROM other'))"})
+    server.token = reader["token"]
     refused(server, 403, "role", "POST", "/v1/jobs/sql/run")
     refused(server, 403, "role", "POST", "/v1/sql", {"sql": "SELECT job_run_now('sql')"})
     page = server.request("GET", "/v1/jobs?state=failed&after=denied&limit=2")
