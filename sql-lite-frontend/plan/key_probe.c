@@ -27,6 +27,15 @@ enum {
 /* The change of a count that would lead to another plan. */
 enum sensitivity { NEVER, IF_SMALLER, IF_LARGER, IF_OTHER = IF_SMALLER | IF_LARGER };
 
+/* The choice between sorting and reading an index in order until the LIMIT. */
+struct order_probe {
+    struct table *table;
+    const struct expr *limit, *offset;
+    bool is_join;
+    double wanted, max_rows; /* as planned; the index is used if wanted < max_rows */
+    uint64_t table_rows;
+};
+
 struct key_probe {
     struct key_probe *next;
     const struct source *source;
@@ -47,6 +56,7 @@ struct key_probe {
     /* Or, for the operand of a search: whether it failed. Its code is codes[0]. */
     const struct expr *operand;
     bool has_failed;
+    const struct order_probe *order; /* or this alone */
 };
 
 /* ---- bounds ------------------------------------------------------------------------------- */
@@ -297,12 +307,68 @@ bool sdb__probe_operands(struct planner *planner, const struct expr *predicate)
     return probe_operand(planner, predicate->left) && probe_operand(planner, predicate->right);
 }
 
+static bool is_parameter(const struct expr *x)
+{
+    return x && x->kind == EXPR_PARAM;
+}
+
+/* A join's order depends on the limit too, so its limit is rounded up to make changes rare. */
+static double wanted_rows(const struct run *run, const struct expr *limit,
+                          const struct expr *offset, bool is_join)
+{
+    const double rows = sdb__limit_rows(limit, offset, run);
+
+    if (rows <= 0) return INFINITY;
+    return is_join && (is_parameter(limit) || is_parameter(offset)) ? exp2(ceil(log2(rows)))
+                                                                    : rows;
+}
+
+double sdb__probe_limit(const struct from *f, const struct select *core)
+{
+    return wanted_rows(f->planner->run, core->limit, core->offset, f->count > 1);
+}
+
+bool sdb__probe_order(const struct from *f, unsigned i, const struct select *core, double max_rows)
+{
+    struct planner *planner = f->planner;
+    struct table *table = f->sources[i]->table;
+    struct key_probe *p;
+    struct order_probe *order;
+
+    if (sdb__from_limit(core) <= 0) return false;
+    if (f->count == 1 && !is_parameter(core->limit) && !is_parameter(core->offset) &&
+        sdb__from_limit(core) < max_rows)
+        return true;
+    p = sdb__plan_alloc(planner, 1, sizeof *p);
+    order = sdb__plan_alloc(planner, 1, sizeof *order);
+    if (!p || !order) return false;
+    *order = (struct order_probe){
+        .table = table, .limit = core->limit, .offset = core->offset, .is_join = f->count > 1,
+        .wanted = sdb__probe_limit(f, core), .max_rows = max_rows, .table_rows = table->rows};
+    *p = (struct key_probe){.next = planner->probes, .order = order};
+    planner->probes = p;
+    return order->wanted < max_rows;
+}
+
+static bool is_order_stale(const struct order_probe *p, const struct run *run)
+{
+    const double wanted = wanted_rows(run, p->limit, p->offset, p->is_join);
+    const bool uses_index = p->wanted < p->max_rows;
+
+    if (p->is_join ? wanted > p->wanted || wanted < p->wanted
+                   : (wanted < p->max_rows) != uses_index)
+        return true;
+    return (p->is_join || !uses_index) &&
+           sdb__estimate_rows(p->table) > 2 * p->table_rows + CHEAP_ROWS;
+}
+
 static bool is_stale(struct key_probe *p, struct run *run)
 {
     const double values = fmax(p->listed_count, 1);
     uint64_t state;
     double rows;
 
+    if (p->order) return is_order_stale(p->order, run);
     if (p->operand) return p->param_count && operand_fails(p, run) != p->has_failed;
     if (p->literal)
         return is_same_value(p->params[0], p->literal) != p->was_literal &&
@@ -323,6 +389,6 @@ static bool is_stale(struct key_probe *p, struct run *run)
 bool sdb__probes_are_stale(const struct planner *planner, bool of_parameters)
 {
     for (struct key_probe *p = planner->probes; p; p = p->next)
-        if ((p->param_count > 0) == of_parameters && is_stale(p, planner->run)) return true;
+        if ((p->param_count || p->order) == of_parameters && is_stale(p, planner->run)) return true;
     return false;
 }

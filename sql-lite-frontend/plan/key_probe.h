@@ -9,6 +9,7 @@
  * Invariants: I1 only the speed of a plan depends on a count. Probes see committed rows only.
  * Costs: one sdb_count_approx for each range and list value, at most LISTED_MAX values. A kept
  *   probe is repeated when its parameters change, and otherwise every RECHECK_RUNS executions.
+ *   The choice between sorting and an index's order by distance is checked before each execution.
  */
 #ifndef SDB_SQL_PLAN_KEY_PROBE_H
 #define SDB_SQL_PLAN_KEY_PROBE_H
@@ -32,9 +33,16 @@ bool sdb__probe_parameter(struct planner *planner, const struct expr *parameter,
  * Others rely on a second plan (api/stmt_retry.c).
  */
 bool sdb__probe_operands(struct planner *planner, const struct expr *predicate);
+/* As sdb__from_limit, but with the values that are now bound. INFINITY: there is no limit. */
+double sdb__probe_limit(const struct from *f, const struct select *core);
+/*
+ * Whether `core` asks source `i` for fewer than `max_rows`, so that an index's order is used. The
+ * statement is planned again when its LIMIT or the growth of the table may change the answer.
+ */
+bool sdb__probe_order(const struct from *f, unsigned i, const struct select *core, double max_rows);
 /* Decides which probes the finished plan depends on. `stops_early`: a LIMIT ends its scans. */
 void sdb__probes_settle(const struct from *f, bool stops_early);
-/* Whether a kept probe is far off: one with parameters, or otherwise one of constants. */
+/* Whether a kept probe is far off: one of parameters or an order, or otherwise of constants. */
 bool sdb__probes_are_stale(const struct planner *planner, bool of_parameters);
 
 #endif

@@ -5,6 +5,7 @@
 #include <math.h>
 
 #include "sql-lite-frontend/method/method.h"
+#include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_method.h"
 
 /* The sign of a finite numeric literal; 0 for any other expression. */
@@ -92,10 +93,11 @@ struct term *sdb__threshold_term(const struct from *f, unsigned i, const struct 
     return NULL;
 }
 
-bool sdb__order_pays(const struct from *f, unsigned i, double limit, const struct choice *c,
-                     const struct choice *sorted, struct term *threshold)
+bool sdb__order_pays(const struct from *f, unsigned i, const struct select *core,
+                     const struct choice *c, const struct choice *sorted, struct term *threshold)
 {
     double results = fmin(c->rows, sorted->rows) * (f->count > 1 && f->yield > 0 ? f->yield : 1);
+    double max_rows;
 
     if (threshold) {
         const double with = sdb__from_left(f, i, NULL);
@@ -106,5 +108,7 @@ bool sdb__order_pays(const struct from *f, unsigned i, double limit, const struc
     }
     if (c->by_key && !c->method && sdb__method_path(sorted->method)->is_approximate)
         results /= APPROXIMATE_MARGIN;
-    return limit > 0 && sorted->cost * fmin(limit / fmax(results, 1), 1) < c->cost;
+    max_rows = sorted->cost < c->cost ? INFINITY : fmax(results, 1) * c->cost / sorted->cost;
+    if (!f->sources[i]->table->spec) return sdb__probe_order(f, i, core, max_rows);
+    return sdb__from_limit(core) > 0 && sdb__from_limit(core) < max_rows;
 }

@@ -23,10 +23,10 @@ const struct expr *sdb__monotonic_call(const struct expr *x, bool *is_reversed);
 struct term *sdb__threshold_term(const struct from *f, unsigned i, const struct expr *call,
                                  bool is_descending);
 /*
- * Does reading an index in order, until a LIMIT is reached, cost less than path `c`? Rows that fail
- * a `threshold`, which may be NULL, end the scan and do not prolong it.
+ * Does reading an index in order, until the LIMIT of `core`, cost less than path `c`? Rows that
+ * fail a `threshold`, which may be NULL, end the scan and do not prolong it.
  */
-bool sdb__order_pays(const struct from *f, unsigned i, double limit, const struct choice *c,
-                     const struct choice *sorted, struct term *threshold);
+bool sdb__order_pays(const struct from *f, unsigned i, const struct select *core,
+                     const struct choice *c, const struct choice *sorted, struct term *threshold);
 
 #endif

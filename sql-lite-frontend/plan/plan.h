@@ -25,7 +25,7 @@ struct op *sdb__plan_first_rows(struct planner *planner, struct op *op, const st
                                 struct cells *cells);
 /* Whether the plan is stale: a table has grown tenfold, or a key range has changed in size. */
 bool sdb__planner_outgrown(const struct planner *planner);
-/* Whether the bound parameters call for another plan: by a pattern's prefix or a range's size. */
+/* Whether the bound parameters call for another plan: by a pattern, a range's size or a LIMIT. */
 bool sdb__planner_misled(const struct planner *planner);
 /* About how many rows a table has (table->rows), and how many share the first columns of a key. */
 uint64_t sdb__estimate_rows(struct table *table);

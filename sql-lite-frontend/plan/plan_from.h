@@ -214,6 +214,8 @@ struct op *sdb__plan_real_affinity(struct planner *planner, const struct source 
 
 /* About how many rows a LIMIT lets through; 0: there is none. */
 double sdb__from_limit(const struct select *core);
+/* The same, with the parameters of `run` unless that is NULL. */
+double sdb__limit_rows(const struct expr *limit, const struct expr *offset, const struct run *run);
 /* The sources that an expression needs, with the queries in it. */
 uint64_t sdb__from_needs(const struct from *f, const struct expr *x);
 /* Whether it reads a column of an enclosing query. `cells` may be NULL. */

@@ -529,7 +529,7 @@ static unsigned try_order(const struct from *f, const struct select *core, unsig
     found = choice_of(f, i, m);
     if (!is_chosen && !f->sources[i]->indexed_by &&
         (!planner_optimizes(f->planner, OPTIMIZE_INDEXES) ||
-         !sdb__order_pays(f, i, sdb__from_limit(&page), c, &found, threshold)))
+         !sdb__order_pays(f, i, &page, c, &found, threshold)))
         return 0;
     m->plan.expected = (uint64_t)fmin(sdb__from_limit(&page), UINT32_MAX);
     *c = found;

@@ -22,6 +22,7 @@
 #include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/method/method.h"
+#include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_method.h"
 #include "sql-lite-frontend/legacy/resolve/migrate_keys.h"
 #include "sql-lite-frontend/schema/chunks.h"
@@ -168,19 +169,33 @@ static struct match match_order(const struct from *f, unsigned i, const struct c
                                                            : match_each(f, i, c, order);
 }
 
-double sdb__from_limit(const struct select *core)
+double sdb__limit_rows(const struct expr *limit, const struct expr *offset, const struct run *run)
 {
-    const struct expr *parts[] = {core->limit, core->offset};
+    const struct expr *parts[] = {limit, offset};
     double rows = 0;
 
-    if (!core->limit) return 0;
+    if (!limit) return 0;
     for (unsigned i = 0; i < 2; i++) {
         if (!parts[i]) continue;
         if (parts[i]->kind == EXPR_UNARY) return 0; /* -1: all of them */
+        if (run && parts[i]->kind == EXPR_PARAM &&
+            (unsigned)parts[i]->column <= run_param_slots(run) &&
+            value_is_number(&run->params[parts[i]->column - 1])) {
+            const double bound = sdb__value_double(&run->params[parts[i]->column - 1]);
+
+            if (bound < 0 && i == 0) return 0;
+            rows += fmax(bound, 0);
+            continue;
+        }
         rows += parts[i]->kind == EXPR_VALUE && parts[i]->value.type == VALUE_INT
                     ? (double)parts[i]->value.i : LIMIT_SUPPOSED;
     }
     return rows + 1;
+}
+
+double sdb__from_limit(const struct select *core)
+{
+    return core->limit ? sdb__limit_rows(core->limit, core->offset, NULL) : 0;
 }
 
 static bool has_order_forwards(const struct from *f, unsigned i, const struct choice *c,
@@ -524,6 +539,15 @@ bool sdb__from_distinct(const struct from *f, const struct select *core, struct 
 
 /* ---- the first source --------------------------------------------------------------------- */
 
+/* All pages of an approximate order must come from one plan, so the OFFSET does not count. */
+static double page_rows(const struct from *f, const struct select *core)
+{
+    struct select page = *core;
+
+    page.offset = NULL;
+    return sdb__probe_limit(f, &page);
+}
+
 /* The exact alternative to an approximate order reads every row, so it can decide a join order. */
 static void consider_method_order(const struct from *f, unsigned i, double rows,
                                   struct limited_search *s)
@@ -535,7 +559,8 @@ static void consider_method_order(const struct from *f, unsigned i, double rows,
         (f->sources[i]->table->spec && !is_like_index) || !sdb__method_order(f, s->core, i, &c) ||
         !(is_like_index || sdb__method_path(c.method)->is_approximate))
         return;
-    c.cost *= fmin(sdb__from_limit(s->core) / fmax(rows, 1), 1);
+    c.cost *= fmin((is_like_index ? sdb__from_limit(s->core) : page_rows(f, s->core)) /
+                   fmax(rows, 1), 1);
     if (c.cost < s->best.cost) s->best = c;
 }
 

@@ -143,7 +143,7 @@ test('distances, and the rows without a vector', async t => {
 test('nearest-neighbor queries use the index', async t => {
   const { client, db } = setUp(t), column = notes.topicVector, to = [7, 0, 1];
   client.exec(`INSERT INTO notes(id, topic_vector)
-    SELECT value, vector(json_array(value, value % 7, 1)) FROM generate_series(1, 5000)`);
+    SELECT value, vector(json_array(value, value % 7, 1)) FROM generate_series(1, 1000)`);
   const plan = query => {
     const { sql: source, params } = query.toSQL();
     return JSON.stringify(client.prepare(`EXPLAIN QUERY PLAN ${source}`).all(...params));

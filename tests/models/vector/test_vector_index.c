@@ -62,6 +62,56 @@ START_TEST(the_planner_uses_the_index_only_for_the_nearest_few)
 }
 END_TEST
 
+/* Runs a prepared EXPLAIN QUERY PLAN. The limit is a REAL, as JavaScript binds it. */
+static bool searches(sdb_stmt *stmt, double limit)
+{
+    static const char words[] = "USING VECTOR INDEX";
+    bool is_found = false;
+    sdb_status status;
+
+    if (sdb_stmt_params(stmt)) OK(sdb_stmt_bind_real(stmt, 1, limit));
+    while ((status = sdb_stmt_step(stmt)) == SDB_OK) {
+        const sdb_slice line = sdb_stmt_text(stmt, sdb_stmt_columns(stmt) - 1);
+
+        is_found |= memmem(line.data, line.size, words, sizeof words - 1) != NULL;
+    }
+    ck_assert_int_eq(status, SDB_END);
+    sdb_stmt_reset(stmt);
+    return is_found;
+}
+
+#define PLAN_OF_NEAREST(from) "EXPLAIN QUERY PLAN SELECT id FROM " from \
+                              " ORDER BY l2_distance(v, zeroblob(96)) LIMIT "
+
+START_TEST(a_prepared_search_follows_the_table_and_its_limit)
+{
+    static const char *const texts[] = {
+        PLAN_OF_NEAREST("t") "30", PLAN_OF_NEAREST("t") "?", PLAN_OF_NEAREST("t") "? OFFSET ?",
+        PLAN_OF_NEAREST("t WHERE tag <> 7") "?", PLAN_OF_NEAREST("tags JOIN t USING (tag)") "?"};
+    const int limit = _i == 3 ? 5 : 30; /* a filter makes the index pay later */
+    sdb_stmt *early, *stmt;
+
+    DO(CREATE_TABLE CREATE_INDEX "CREATE TABLE tags(tag INTEGER PRIMARY KEY);"
+       "INSERT INTO tags SELECT value FROM generate_series(0, 999)");
+    OK(sdb_stmt_prepare(sql, texts[_i], SDB_SQL_WHOLE, &early, NULL));
+    (void)searches(early, limit); /* any plan suits an empty table */
+    model_fill(sql, &model, 0, 100, 1);
+    OK(sdb_stmt_prepare(sql, texts[_i], SDB_SQL_WHOLE, &stmt, NULL));
+    ck_assert(!searches(stmt, limit));
+    model_fill(sql, &model, 100, 1500, 1);
+    ck_assert(searches(early, limit));
+    ck_assert(searches(stmt, limit));
+    if (sdb_stmt_params(stmt)) {
+        ck_assert(!searches(stmt, 1000));
+        ck_assert(searches(stmt, 5));
+        ck_assert(!searches(stmt, -1));
+        ck_assert(searches(stmt, 0));
+    }
+    sdb_stmt_free(early);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 /* `_i`: 0 builds the index last, 1 first, and 2 last with the portable kernels. */
 START_TEST(default_recall_is_high)
 {
@@ -377,6 +427,7 @@ int main(void)
     tcase_set_timeout(cases, 300);
     tcase_add_checked_fixture(cases, set_up, tear_down);
     tcase_add_test(cases, the_planner_uses_the_index_only_for_the_nearest_few);
+    tcase_add_loop_test(cases, a_prepared_search_follows_the_table_and_its_limit, 0, 5);
     tcase_add_loop_test(cases, default_recall_is_high, 0, 3);
     tcase_add_test(cases, a_listing_gives_a_query_for_each_of_its_rows);
     tcase_add_test(cases, filters_and_joins_keep_their_recall);
