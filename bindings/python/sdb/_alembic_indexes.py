@@ -3,6 +3,7 @@
 """Search indexes in Alembic, which by itself compares only an index's name and columns."""
 
 import logging
+from contextlib import closing
 from typing import Any
 
 import sqlalchemy as sa
@@ -10,6 +11,7 @@ from alembic.autogenerate import comparators
 from alembic.operations import ops
 from alembic.util import CommandError
 
+from ._restored_indexes import MARK, restored
 from ._search_index import Definition, warn_of_drop
 from ._sqlalchemy_search import index_arguments, index_name, index_option
 
@@ -101,7 +103,12 @@ def keep_in_batch(connection: Any, batch: Any, table: Any) -> None:
         definition = given and _definition(given, dialect) or definition
         if not (lost := definition.uses(removed)):
             index = batch.indexes[name] = _detached(name, definition, table)
-            index.dialect_kwargs.update(index_arguments(definition.with_renamed(renamed), ())[1])
+            definition = definition.with_renamed(renamed)
+            index.dialect_kwargs.update(index_arguments(definition, ())[1])
+            with closing(connection.connection.cursor()) as cursor:
+                was_restored = name in restored(cursor, table.schema, table.name)
+            if was_restored or not given or definition.has_expression:  # Alembic would lose it
+                index.dialect_kwargs["sdb_keys"] = f"{MARK} {definition.keys}"
         elif given and not definition.has_expression:
             raise CommandError(f"the index {name} uses the column {lost[0]}; drop the index first")
         else:  # existing migrations do this, and must still run

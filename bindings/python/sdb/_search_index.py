@@ -102,7 +102,7 @@ class Definition(NamedTuple):
 
 
 def warn_of_drop(name: str, table: str, definition: Definition, column: str) -> None:
-    warnings.warn(f"rebuilding the table {table} removes the column {column}, and with it the "
+    warnings.warn(f"the table {table} loses the column {column}, and with it the "
                   f"index {name} {definition}", RuntimeWarning, stacklevel=2)
 
 

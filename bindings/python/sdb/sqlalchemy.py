@@ -17,7 +17,7 @@ from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 
 import sdb
 
-from . import _ddl, _sqlalchemy_vectors, _values, _vector_columns
+from . import _ddl, _restored_indexes, _sqlalchemy_vectors, _values, _vector_columns
 from ._search_index import Definition
 from ._sqlalchemy_search import FullTextIndex, VectorIndex, index_arguments, match, rank
 from ._sqlalchemy_vectors import BIT, HALFVEC, INT8VEC, VECTOR, RawVector
@@ -166,15 +166,6 @@ class _Compiler(SQLiteCompiler):
             for term, last in zip(terms, is_distance)
         )
 
-    def limit_clause(self, select: Any, **keywords: Any) -> str:
-        """The planner weighs a vector index by the LIMIT, and assumes that a parameter is large."""
-        terms = select._order_by_clauses
-        if terms and _sqlalchemy_vectors.is_nearest_first(terms[0], select):
-            bounds = select._limit_clause, select._offset_clause
-            keywords["literal_execute"] = all(
-                bound is None or select._simple_int_clause(bound) for bound in bounds)
-        return str(super().limit_clause(select, **keywords))
-
 
 class _DDLCompiler(SQLiteDDLCompiler):
     def post_create_table(self, table: Any) -> str:
@@ -265,6 +256,16 @@ class Dialect(SQLiteDialect_pysqlite):
     def do_rollback(self, connection: Any) -> None:
         super().do_rollback(connection)
         connection._set_managed(False)
+
+    def do_execute(self, cursor: Any, statement: str, parameters: Any, context: Any = None) -> None:
+        if _restored_indexes.MAY_CONFLICT.match(statement):
+            with _restored_indexes.making_way(cursor, statement):
+                cursor.execute(statement, parameters)
+        else:
+            cursor.execute(statement, parameters)
+
+    def do_execute_no_params(self, cursor: Any, statement: str, context: Any = None) -> None:
+        self.do_execute(cursor, statement, (), context)
 
     def do_savepoint(self, connection: Any, name: str) -> None:
         # Without an outer transaction, releasing the savepoint would commit.

@@ -182,6 +182,44 @@ class BatchMigrationTest(MigrationTest):
             self.assert_indexes(before)
         self.assertEqual(self.value("SELECT id FROM note WHERE note MATCH 'teas'"), 1)
 
+    def test_later_migration_replaces_a_restored_index(self):
+        expected = self.create_raw_indexes()
+        for copy_from in model(), None:
+            self.rebuild(lambda batch: None, copy_from=copy_from)
+        self.engine.dispose()
+        words = 'CREATE INDEX main."RAW_words" ON note USING fulltext(body)'
+        with self.engine.begin() as connection:
+            op = operations.Operations(migration.MigrationContext.configure(connection))
+            self.assertRaisesRegex(sa.exc.DBAPIError, "missing", op.execute,
+                                   words.replace("body", "missing"))
+            self.assertEqual(self.value("SELECT id FROM note WHERE note MATCH 'teas'"), 1)
+            op.execute("-- lost above\n" + words)
+            op.create_index("raw_near", "note", ["embedding"], sdb_using="vector")
+            connection.exec_driver_sql(
+                "create index if not exists raw_bits on note using vector(embedding)")
+            self.assertRaisesRegex(sa.exc.DBAPIError, "already exists", op.execute, words)
+        del expected["raw_words"]
+        expected = dict.fromkeys(expected, Definition("vector", "embedding", None, None))
+        self.assert_indexes({**expected, "RAW_words": Definition.parse(words)})
+
+    def test_restored_index_goes_with_its_column(self):
+        self.create_raw_indexes()
+        self.rebuild(lambda batch: None, copy_from=model())
+        with self.engine.begin() as connection:
+            op = operations.Operations(migration.MigrationContext.configure(connection))
+            with self.assertWarnsRegex(RuntimeWarning, "raw_words USING fulltext"):
+                op.drop_column("note", "body")
+        self.assertEqual(sorted(self.indexes()), ["raw_bits", "raw_near"])
+
+    def test_index_that_alembic_keeps_is_not_replaced(self):
+        before = self.create_raw_indexes()
+        self.rebuild(lambda batch: None)
+        with self.engine.begin() as connection:
+            for name in "raw_words", "raw_bits":
+                connection.exec_driver_sql(
+                    f"CREATE INDEX IF NOT EXISTS {name} ON note USING fulltext(body)")
+        self.assert_indexes({**before, "raw_bits": Definition("fulltext", "body", None, None)})
+
     def test_rebuild_follows_renamed_columns(self):
         before, names = self.create_raw_indexes(), {"embedding": "order", "title": "head"}
         self.rebuild(lambda batch: [batch.alter_column(old, new_column_name=new)

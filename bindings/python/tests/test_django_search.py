@@ -17,6 +17,7 @@ django.setup()
 from django.core.management import call_command
 from django.db import connection
 from app.models import *
+from sdb._restored_indexes import MARK
 t = unittest.TestCase()
 
 def run(*arguments):
@@ -29,7 +30,7 @@ def ids(query):
 
 def indexes():
     sql = "SELECT name, sql FROM sqlite_schema WHERE tbl_name = 'app_note' AND type = 'index'"
-    return {name: " ".join(sql.partition("USING ")[2].split())
+    return {name: " ".join(sql.replace(MARK + " ", "").partition("USING ")[2].split())
             for name, sql in connection.sdb.execute(sql)}
 """
 MODELS = """
@@ -205,6 +206,28 @@ class DjangoSearchTest(DatabaseTest):
             t.assertEqual(indexes(), {})
         """, start="")
 
+    def test_later_migration_replaces_a_restored_index(self):
+        self.check('run("makemigrations", "app")', start="")
+        create = "CREATE INDEX raw ON app_note USING fulltext(body) WITH (tokenize = '%s')"
+        previous = "0001_initial"
+        for name, operation in (
+            ("0002", f"RunSQL({create % 'ascii'!r})"),
+            ("0003", "AlterField('note', 'title', models.TextField())"),
+            ("0004", f"RunSQL({create % 'trigram'!r})"),
+        ):
+            (self.models.parent / "migrations" / f"{name}.py").write_text(textwrap.dedent(f"""
+                from django.db import migrations, models
+                class Migration(migrations.Migration):
+                    dependencies = [("app", "{previous}")]
+                    operations = [migrations.{operation}]"""))
+            previous = name
+        finish = 'run("migrate"), t.assertIn("trigram", indexes()["raw"])'
+        self.check(finish, start="")
+        for file in pathlib.Path(self.folder).glob("test.sdb*"):
+            file.unlink()
+        self.check('run("migrate", "app", "0003"), t.assertIn("ascii", indexes()["raw"])', start="")
+        self.check(finish, start="")
+
     def test_rebuild_keeps_undeclared_indexes(self):
         self.edit('VectorIndex(fields=["bits"])', 'models.Index(fields=["body"], name="stand_in")')
         self.edit("    class Meta:", "    spare = models.TextField(db_index=True)\n    class Meta:")
@@ -232,4 +255,7 @@ class DjangoSearchTest(DatabaseTest):
             connection.sdb.execute("ALTER TABLE app_note ADD spare TEXT DEFAULT ''")
             alter("half", VectorField(dimensions=2, db_column="whole"))
             t.assertEqual(indexes()["raw %s"], before["raw %s"].replace("(half)", '("whole")'))
+            with t.assertWarnsRegex(RuntimeWarning, "raw %s USING vector"):
+                connection.cursor().execute("ALTER TABLE app_note DROP whole")
+            t.assertNotIn("raw %s", indexes())
         """)

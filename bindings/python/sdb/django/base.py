@@ -21,6 +21,7 @@ import sdb
 
 from .._ddl import is_other_model
 from .._program import PROGRAM
+from .._restored_indexes import MAY_CONFLICT, making_way
 from .functions import NearestFirstCompiler
 from .schema import DatabaseSchemaEditor
 
@@ -47,6 +48,12 @@ class Cursor(sdb.Cursor):
         return base.SQLiteCursorWrapper.convert_query(self, sql, param_names=names)
 
     def execute(self, sql: str, parameters: Any = None, /) -> Any:
+        if not MAY_CONFLICT.match(sql):
+            return self._execute_translated(sql, parameters)
+        with making_way(self, sql):
+            return self._execute_translated(sql, parameters)
+
+    def _execute_translated(self, sql: str, parameters: Any) -> Any:
         if parameters is None:
             return super().execute(sql)
         return super().execute(self._translate(sql, parameters), _adapt_all(parameters))

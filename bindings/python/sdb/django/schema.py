@@ -7,6 +7,7 @@ from typing import Any
 from django.db.backends.sqlite3 import schema
 from django.db.backends.utils import strip_quotes
 
+from .._restored_indexes import MARK
 from .._search_index import Definition, warn_of_drop
 from .indexes import CREATE_INDEX, SearchIndex
 
@@ -50,4 +51,5 @@ class DatabaseSchemaEditor(schema.DatabaseSchemaEditor):
             quoted = '"' + name.replace('"', '""') + '"'
             if name in declared:  # as an ordinary index, which stands for this one in the state
                 self.execute(f"DROP INDEX {quoted}", None)
-            self.execute(f"CREATE INDEX {quoted} ON {self.quote_name(table)} {definition}", None)
+            marked = definition._replace(keys=f"{MARK} {definition.keys}")
+            self.execute(f"CREATE INDEX {quoted} ON {self.quote_name(table)} {marked}", None)
