@@ -6,14 +6,17 @@
 //   push     It compares names and columns, and cannot read a condition back, so stand-ins have
 //            none. At the exit, even after a failure, each index is made to match its declaration.
 //   others   Stand-ins have the condition of migrations.js, so a changed option is a migration.
+// With the dialect turso, drizzle-kit migrates a server by itself, so the files get the real SQL.
 'use strict';
 
+const fs = require('node:fs');
 const { signals } = require('node:os').constants;
+const path = require('node:path');
 const check = require('../lib/check');
 const { Database } = require('../lib/database');
 const catalog = require('./catalog');
 const { setReader } = require('./declarations');
-const { applyMigrations, standInCondition } = require('./migrations');
+const { applyMigrations, rewriteStandIns, standInCondition } = require('./migrations');
 
 /** @import { Database as Client } from '..' */
 /** @import { Index } from './catalog' */
@@ -94,15 +97,42 @@ function watchPush(modules, config) {
   }
 }
 
+/** @param {string} folder */
+function rewriteFiles(folder) {
+  for (const name of fs.existsSync(folder) ? fs.readdirSync(folder) : []) {
+    if (!name.endsWith('.sql')) continue;
+    const file = path.join(folder, name);
+    const text = fs.readFileSync(file, 'utf8'), rewritten = rewriteStandIns(text);
+    if (rewritten !== text) fs.writeFileSync(file, rewritten);
+  }
+}
+
+/** @param {KitConfig} config @param {string} command */
+function prepareForServer(config, command) {
+  if (command === 'push') {
+    process.once('exit', () => process.exitCode = 1);
+    throw new Error('drizzle-kit push would lose the search indexes of a server; use generate and '
+      + 'migrate');
+  }
+  const rewrite = () => rewriteFiles(config.out ?? 'drizzle');
+  setReader(({ method }) => standInCondition(method));
+  if (command === 'generate') process.once('exit', () => attempt(rewrite));
+  if (command === 'migrate') rewrite(); // for files that were generated with the dialect sqlite
+}
+
 /** @param {Drizzle} modules */
 function createKit(modules) {
   /** @param {KitConfig} config */
   function withSearchIndexes(config) {
-    if (config?.dialect !== 'sqlite' || config.driver) {
-      throw new TypeError('withSearchIndexes() needs a database file: the dialect "sqlite", and no '
+    if (!['sqlite', 'turso'].includes(config?.dialect) || config.driver) {
+      throw new TypeError('withSearchIndexes() needs the dialect "sqlite" or "turso", and no '
         + 'driver');
     }
     const command = commandOf(process.argv.slice(2));
+    if (config.dialect === 'turso') {
+      prepareForServer(config, command);
+      return config;
+    }
     if (command === 'push') watchPush(modules, config);
     else setReader(({ method }) => standInCondition(method));
     if (command === 'migrate') {

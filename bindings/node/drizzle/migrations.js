@@ -15,11 +15,24 @@ const catalog = require('./catalog');
 
 const MARKER = 'search_index_needs_the_migrator_of_sdb';
 const CONDITION = new RegExp(`${MARKER}\\('([^']*)'\\)`);
+const HEAD_AND_KEYS = /(CREATE INDEX `[^`]*` ON `[^`]*`) \(((?:`[^`]*`,?)+)\)/;
+const GENERATED = new RegExp(`${HEAD_AND_KEYS.source} WHERE ${CONDITION.source}`, 'g');
 
 /** drizzle-kit splits a condition at `;`, and a file at `-->`. @param {Method} method */
 function standInCondition(method) {
   const escape = (/** @type {string} */ char) => `\\u00${char.charCodeAt(0).toString(16)}`;
   return `${MARKER}('${JSON.stringify(method).replace(/[';>]/g, escape)}')`;
+}
+
+/**
+ * Replaces the stand-ins in the text of a generated file, which any migrator can then apply.
+ * @param {string} text
+ */
+function rewriteStandIns(text) {
+  return text.replace(GENERATED, (_, head, keys, method) => {
+    const columns = [...keys.matchAll(/`([^`]*)`/g)].map(match => match[1]);
+    return `${head} ${catalog.definition(columns, JSON.parse(method))}`;
+  });
 }
 
 /** @param {Database} client */
@@ -103,4 +116,4 @@ function applyMigrations({ migrator }, client, config) {
   }
 }
 
-module.exports = { applyMigrations, standInCondition };
+module.exports = { applyMigrations, rewriteStandIns, standInCondition };

@@ -198,6 +198,30 @@ test('drizzle-kit push', needsKit, () => {
   deepEqual(use(searchIndexes), [NEAR.replace('cosine', 'l2'), own]);
 });
 
+test('files for the dialect turso need no migrator of sdb', needsKit, () => {
+  const { folder, write, kit, use } = notesProject();
+  write('drizzle.config.ts', `import { withSearchIndexes } from 'sdb/drizzle';
+    export default withSearchIndexes(${SETTINGS.replace('sqlite', 'turso')});`);
+  const upgrade = (source, expected) => {
+    write('schema.ts', source);
+    kit('generate');
+    const file = fs.readdirSync(path.join(folder, 'drizzle')).filter(name => name !== 'meta').pop();
+    const text = fs.readFileSync(path.join(folder, 'drizzle', file), 'utf8');
+    use(client => client.exec(text));
+    deepEqual(use(searchIndexes), expected);
+    return text;
+  };
+  upgrade(SCHEMA, [NEAR, TEXT]);
+  use(addRows);
+  match(kit('generate'), /No schema changes/);
+  match(upgrade(SCHEMA.replace("'new'", "'open'"), [NEAR, TEXT]), /DROP INDEX/);
+  const rebuilt = SCHEMA.replace('primaryKey()', 'primaryKey({ autoIncrement: true })');
+  match(upgrade(rebuilt, [NEAR, TEXT]), /DROP TABLE `notes`/);
+  equal(use(findTagged), 1);
+  upgrade(rebuilt.replace('cosine', 'l2'), [NEAR.replace('cosine', 'l2'), TEXT]);
+  match(kit('push', 1), /use generate and migrate/);
+});
+
 test('drizzle-kit changes nothing without withSearchIndexes', needsKit, () => {
   const { write, kit, use } = notesProject();
   write('plain.ts', `export default ${SETTINGS};`);
