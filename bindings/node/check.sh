@@ -92,6 +92,11 @@ for file in test/*.test.js; do
     timeout 120 node --expose-gc "$file" >log 2>&1
     is $? 0 "$file: $(grep -c '^ok ' log) cases" || grep -v '^ok ' log | sed 's/^/# /'
 done
+if [ "${SDB_TEST_FULL:-}" = 1 ] && [ -x "$build/sdb" ]; then
+    mkdir desk && cp "$top/examples/help_desk/desk.js" desk
+    quietly "the help desk keeps its totals under kills" env -C desk PYTHONPATH="$top/tests/lib" \
+        /usr/bin/python3 -B "$top/tests/examples/help_desk.py" "$build/sdb" node desk.js
+fi
 . "$top/tests/compat/corpus_lib.sh"
 replays node node_modules
 done_testing

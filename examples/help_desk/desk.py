@@ -26,7 +26,8 @@ SCHEMA = [
           id INTEGER PRIMARY KEY AUTOINCREMENT, reference TEXT NOT NULL UNIQUE, body TEXT NOT NULL,
           embedding VECTOR({DIMENSIONS}) NOT NULL, closed INTEGER NOT NULL DEFAULT 0) STRICT""",
     """CREATE TABLE IF NOT EXISTS note(
-          ticket INTEGER NOT NULL REFERENCES ticket ON DELETE CASCADE, body TEXT NOT NULL) STRICT""",
+          ticket INTEGER NOT NULL REFERENCES ticket ON DELETE CASCADE,
+          body TEXT NOT NULL) STRICT""",
     "CREATE TABLE IF NOT EXISTS receipt(reference TEXT NOT NULL) STRICT",
     "CREATE INDEX IF NOT EXISTS note_ticket ON note(ticket)",
     "CREATE INDEX IF NOT EXISTS ticket_words ON ticket USING fulltext(body) "
@@ -47,17 +48,17 @@ def embed(text: str) -> Any:
     return sdb.vector(counts)
 
 
-def escalate(job: sdb.Job) -> None:
+def escalate(job: sdb.JobCall) -> None:
     with job.transaction() as db:  # commits with the job's success, so exactly once
         db.execute("INSERT INTO note SELECT id, 'escalated' FROM ticket "
                    "WHERE id = ? AND NOT closed", [job.json()])
 
 
-def send_receipts(job: sdb.Job) -> None:
+def send_receipts(job: sdb.JobCall) -> None:
     with job.transaction() as db:
-        receipts = db.queue("receipts", text=True)
+        receipts = db.queue("receipts")
         for message in receipts.receive(100):
-            db.execute("INSERT INTO receipt VALUES (?)", [message.body])
+            db.execute("INSERT INTO receipt VALUES (?)", [message.body.decode()])
             receipts.ack(message)
 
 

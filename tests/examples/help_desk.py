@@ -50,12 +50,16 @@ class Worker:
             connection.close()
         if reply.status >= 500:  # allowed only as the outcome of a kill, which a repeat settles
             failures.append((path, reply.status, text[:200]))
+            assert len(failures) <= KILLS * CLIENTS, failures[:3]
             return None
         return reply.status, json.loads(text)
 
 
 def call(path, body=None):
-    return wait_for(lambda: random.choice(workers).request(path, body), path, PATIENCE)
+    def attempt():
+        assert all(worker.process.poll() in (None, -signal.SIGKILL) for worker in workers)
+        return random.choice(workers).request(path, body)
+    return wait_for(attempt, path, PATIENCE)
 
 
 def run_client(name):
@@ -67,7 +71,8 @@ def run_client(name):
         assert call("/tickets", ticket)[0] in (201, 409)  # 409 after a reply that was lost
         opened.append(ticket["reference"])
         assert call("/tickets", ticket)[0] == 409
-        assert call(f"/search?q=crashing+%22{name}x{number}")[1]["matching"] == [ticket["reference"]]
+        found = call(f"/search?q=crashing+%22{name}x{number}")[1]
+        assert found["matching"] == [ticket["reference"]] and found["similar"], found
         if number % 3 == 0:
             assert call(f"/tickets/{ticket['reference']}/close", {"body": "Fixed"})[0] in (200, 404)
             closed.append(ticket["reference"])
@@ -90,7 +95,8 @@ def kill_under_load(clients):
 
 def check_totals():
     remaining = sorted(set(opened) - set(closed))
-    expected = {"tickets": len(remaining), "notes": len(remaining), "sent": len(opened), "unsent": 0}
+    expected = {"tickets": len(remaining), "notes": len(remaining), "sent": len(opened),
+                "unsent": 0}
     totals = {}
     try:
         wait_for(lambda: totals.update(call("/totals")[1]) or totals == expected, "the jobs", 120)
@@ -98,7 +104,6 @@ def check_totals():
         print(f"expected {expected}, got {totals}; {len(failures)} server errors: {failures[:3]}")
     for worker in workers:
         assert worker.stop(signal.SIGTERM) in (0, -signal.SIGTERM)
-    assert len(failures) <= KILLS * CLIENTS
     assert query("SELECT reference FROM receipt") == sorted(opened)
     assert query("SELECT reference FROM ticket WHERE ticket MATCH 'crash'") == remaining
     assert query("SELECT reference FROM note JOIN ticket ON id = ticket "

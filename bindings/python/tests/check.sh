@@ -33,6 +33,16 @@ run_tests()
     done
 }
 
+# run_help_desk ENVIRONMENT
+run_help_desk()
+{
+    mkdir "$1-desk" && cp "$top/examples/help_desk/desk.py" "$1-desk"
+    ok "the help desk keeps its totals under kills in $1" env -C "$1-desk" \
+        PYTHONPATH="$top/tests/lib" /usr/bin/python3 "$top/tests/examples/help_desk.py" \
+        "$PWD/$1/bin/sdb" "$PWD/$1/bin/python" -m uvicorn desk:app --port '{port}' \
+        --log-level warning
+}
+
 # shellcheck disable=SC2317 # `ok` calls it
 compile_strictly()
 {
@@ -46,7 +56,7 @@ from_wheel()
     ok "the C compiles without warnings" compile_strictly
     ok "mypy --strict passes" /usr/bin/python3 -m mypy --config-file "$top/pyproject.toml" \
         --cache-dir "$work/mypy" "$source/sdb" "$source/packaging" "$source"/bench*.py \
-        "$top"/tests/sql/writes/*.py
+        "$top"/tests/sql/writes/*.py "$top/examples/help_desk/desk.py"
     install_package /usr/bin/python3 debian "$build"/bindings/python/dist/*.whl
     ok "the wheel's metadata matches its files" /usr/bin/python3 \
         "$top/bindings/packaging/check_metadata.py" debian/lib/python3.??/site-packages
@@ -62,6 +72,7 @@ from_wheel()
     require "$peers"
     install_package "$peers" peers "$build"/bindings/python/dist/*.whl
     run_tests peers
+    run_help_desk peers
 }
 
 from_git()
