@@ -30,4 +30,9 @@ is "$(perl "$checker" . docs/page.md)" "docs/page.md: broken link gone.md
 docs/page.md: broken link #gone
 docs/page.md: missing path docs/gone.md
 docs/page.md: missing path docs/*.c" "a missing file, heading or path is reported"
+# On PyPI and npm, the bare name is another project.
+fetches='(pip3?|pipx|uv|poetry|npm|pnpm|yarn|bun) (pip )?(install|add|i)( -[-a-zA-Z]+)*|npx|uvx'
+is "$(cd "${top:?}" && grep -rnE --include='*.md' --include='*.html' --exclude-dir=node_modules \
+    "($fetches) sdb(-wasm)?([ \`=[]|@[0-9l]|\$)" README.md docs bindings examples)" '' \
+    "no page installs a package by the name sdb"
 done_testing
