@@ -24,9 +24,10 @@ static sdb_status record_removal(struct raft_node *node)
 /* The files are consistent without any of this, so a failure is only logged. */
 static sdb_status leave_files(struct raft_node *node)
 {
-    if (!node->storage.log) /* a join that failed leaves an ordinary database */
-        return node->replication && !node->join.label ? sdb_replication_detach(node->options.db)
-                                                      : SDB_OK;
+    /* A failed start leaves an ordinary database, unless it got as far as a log on disk. */
+    if (!node->storage.log)
+        return node->replication && !node->join.label && !sdb__node_exists(node->options.db)
+                   ? sdb_replication_detach(node->options.db) : SDB_OK;
     /* The owner of a further group deletes its files. After a crash, it learns of this again. */
     if ((node->status.state == NODE_REMOVED || node->is_rolled_back) && !node->options.send)
         return record_removal(node);

@@ -182,6 +182,24 @@ START_TEST(a_slow_link_deposes_no_leader)
 }
 END_TEST
 
+START_TEST(a_bootstrap_that_fails_at_any_step_can_be_repeated)
+{
+    struct host *host = &hosts[0];
+    sdb_status status = SDB_IO;
+
+    host->options.bootstrap = true;
+    for (uint64_t step = 1; status != SDB_OK; step++) {
+        host_replace_disk(host);
+        host_open_database(host);
+        sdb__sim_set_faults(host->disk, &(struct sim_faults){.fail_at = step});
+        status = host_start(host);
+        sdb__sim_set_faults(host->disk, &(struct sim_faults){0});
+        if (status != SDB_OK) MUST(host_start(host));
+        host_stop(host);
+    }
+}
+END_TEST
+
 START_TEST(a_failover_is_no_fault)
 {
     cluster_form(3);
@@ -205,5 +223,6 @@ void add_health_cases(TCase *cases)
     tcase_add_test(cases, a_leader_that_cannot_apply_hands_over);
     tcase_add_loop_test(cases, a_leader_waits_for_a_voter_that_catches_up, 0, 2);
     tcase_add_test(cases, a_slow_link_deposes_no_leader);
+    tcase_add_test(cases, a_bootstrap_that_fails_at_any_step_can_be_repeated);
     tcase_add_test(cases, a_failover_is_no_fault);
 }
