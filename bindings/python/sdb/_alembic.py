@@ -7,10 +7,13 @@ from typing import Any
 
 from alembic.ddl.impl import DefaultImpl
 from alembic.ddl.sqlite import SQLiteImpl
+from sqlalchemy import Column
+from sqlalchemy.dialects.sqlite.base import SQLiteDialect
 from sqlalchemy.sql.expression import TextClause
 
 from . import _alembic_indexes, _vector_columns
 from ._sqlalchemy_search import escape_colons
+from ._sqlalchemy_vectors import RawVector, VectorType
 
 # A STRICT table stores the first name of each set in place of the others.
 _STRICT_SYNONYMS = (
@@ -40,6 +43,11 @@ class Migrations(SQLiteImpl):
         parsed = _vector_columns.parse_type(kind.compile(self.dialect))
         return (parsed.format, parsed.dimensions) if parsed else None
 
+    def _affinity(self, vector: VectorType) -> Any:
+        """Return the type that SQLite's dialect reflects for a vector column."""
+        name = vector.spec if isinstance(vector, RawVector) else type(vector).__name__
+        return SQLiteDialect._resolve_type_affinity(self.dialect, name.partition("(")[0])
+
     def add_constraint(self, const: Any, **keywords: Any) -> None:
         (DefaultImpl if self._is_sdb() else SQLiteImpl).add_constraint(self, const, **keywords)
 
@@ -47,9 +55,16 @@ class Migrations(SQLiteImpl):
         (DefaultImpl if self._is_sdb() else SQLiteImpl).drop_constraint(self, const, **keywords)
 
     def compare_type(self, inspector_column: Any, metadata_column: Any) -> bool:
-        old, new = map(self._vector_shape, (inspector_column.type, metadata_column.type))
-        if old and new:
-            return old != new
+        stored, wanted = inspector_column.type, metadata_column.type
+        if self._is_sdb() and isinstance(stored, VectorType):
+            if self._vector_shape(stored) == self._vector_shape(wanted):
+                return False
+            if isinstance(wanted._unwrapped_dialect_impl(self.dialect), VectorType):
+                return True
+            # A model may map the column with any other type that SQLite's dialect accepts for it.
+            inspector_column = Column(inspector_column.name, self._affinity(stored))
+            if inspector_column.type._isnull:
+                return False
         if self._is_sdb() and _is_strict(metadata_column.table):
             names = {
                 re.split(r"\W", column.type.compile(self.dialect))[0].upper()

@@ -13,7 +13,9 @@ from alembic.util import CommandError
 
 from ._restored_indexes import MARK, restored
 from ._search_index import Definition, warn_of_drop
-from ._sqlalchemy_search import index_arguments, index_name, index_option
+from ._sqlalchemy_search import (
+    FullTextIndex, VectorIndex, index_arguments, index_name, index_option,
+)
 
 _log = logging.getLogger("alembic.autogenerate.compare")
 
@@ -35,6 +37,22 @@ def _detached(name: str, definition: Definition, table: Any) -> Any:
     index = sa.Index(sa.schema.conv(name), *columns, **keywords)
     sa.Table(table.name, sa.MetaData(), *map(sa.Column, names), index, schema=table.schema)
     return index
+
+
+def _describes(declared: Any, reflected: Any, dialect: Any) -> bool:
+    """Return whether the model's index stands for the database's index of the same name.
+
+    A plain Index without sdb_with leaves the method and the options to the migrations.
+    """
+    stored, wanted = (_definition(index, dialect) for index in (reflected, declared))
+    if isinstance(declared, (FullTextIndex, VectorIndex)) or index_option(declared, "with"):
+        return bool(stored and wanted and wanted.creates(stored))
+    if stored and stored.has_expression and not all(
+        isinstance(key, sa.Column) for key in declared.expressions
+    ):
+        return True
+    mine, its = ([column.name for column in index.columns] for index in (declared, reflected))
+    return mine == its and bool(declared.unique) == bool(reflected.unique)
 
 
 def exclude_from_comparison(connection: Any, reflected: set[Any], declared: set[Any]) -> None:
@@ -65,14 +83,16 @@ def _compare(
     for name in sorted({*old, *new}):
         before, after = old.get(name), new.get(name)
         stored, wanted = (index and _definition(index, dialect) for index in (before, after))
-        if not (stored or wanted) or (stored and wanted and wanted.creates(stored)):
+        if not (stored or wanted) or (before and after and _describes(after, before, dialect)):
             continue
+        if stored and stored.has_expression and not after and declared is not None:
+            continue  # Alembic leaves indexes on expressions alone, so models omit them
         if not context.run_object_filters(
             after or before, name, "index", after is None, after and before
         ):
             continue
         if before:
-            level = logging.INFO if after else logging.WARNING
+            level = logging.INFO if wanted or not stored else logging.WARNING
             _log.log(level, "Detected removed index %r on %r %s", name, table, stored or "")
             changes.ops.append(ops.DropIndexOp.from_index(before))
         if after:

@@ -121,7 +121,9 @@ class MigrationTest(DatabaseTest):
             FullTextIndex("i", "body", "title", weights=[2, 1]), VectorIndex("i", "embedding"),
             VectorIndex("i", "embedding", metric="cosine"),
             VectorIndex("i", "embedding", metric="cosine", sqlite_where=sa.text("id > 0")),
-            sa.Index("i", "embedding"),
+            sa.Index("i", "body", sdb_using="fulltext"),
+            sa.Index("i", "body", sdb_using="fulltext", sdb_with="tokenize = 'porter'"),
+            FullTextIndex("i", "body"), sa.Index("i", "embedding"),
         ):
             table = model(index)
             self.assertEqual(self.changes(table), ["remove_index", "add_index"])
@@ -136,6 +138,36 @@ class MigrationTest(DatabaseTest):
         self.assertEqual(self.changes(model(
             VectorIndex("near", "embedding", effort=2.0),
             FullTextIndex("words", "title", "body", weights=(2, 1), ranking="bm25"))), [])
+
+    def test_plain_index_leaves_method_and_options_to_the_database(self):
+        model().create(self.engine)
+        self.db.executescript(RAW_INDEXES + "CREATE INDEX tree ON note(body)")
+        for words, near in ({}, {}), ({"sdb_using": "fulltext"}, {"sdb_using": "vector"}):
+            for bits in [], [sa.Index("raw_bits", sa.text("binary_quantize(embedding)"), **near)]:
+                self.assertEqual(self.changes(model(
+                    sa.Index("raw_words", "title", "body", **words), *bits,
+                    sa.Index("raw_near", "embedding", **near), sa.Index("tree", "body", **words),
+                )), [])
+
+    def test_other_types_can_map_a_vector_column(self):
+        class Own(sa.types.UserDefinedType):
+            def get_col_spec(self):
+                return "F32_BLOB"
+
+        class Wrapped(sa.types.TypeDecorator):
+            impl = VECTOR
+
+        for stored, same, changed in (
+            ("F32_BLOB(3)", [sa.LargeBinary(), sa.Text(), sa.JSON(), Own(), Wrapped(3)],
+             [VECTOR(2), HALFVEC(3), Wrapped(2)]),
+            ("VECTOR(3)", [sa.Numeric(), sa.DECIMAL()], [sa.Text()]),
+            ("INT8VEC(3)", [sa.Integer()], [VECTOR(3)]), ("FLOAT32(99)", [sa.REAL()], [sa.Text()]),
+        ):
+            self.db.executescript(f"""DROP TABLE IF EXISTS note; CREATE TABLE note(
+                id INTEGER PRIMARY KEY NOT NULL, title TEXT, body TEXT, embedding {stored})""")
+            for kind in same + changed:
+                with self.subTest(stored=stored, kind=kind):
+                    self.assertEqual(len(self.changes(model(embedding=kind))), kind in changed)
 
     def test_changed_and_removed_column(self):
         self.migrate(model(embedding=None))
@@ -157,7 +189,7 @@ class MigrationTest(DatabaseTest):
             self.assertEqual(self.changes(model(), **{name: allow}), [])
         with self.assertLogs("alembic", logging.WARNING) as log:
             self.migrate(model(nullable=False))
-        self.assertEqual((len(log.output), self.indexes()), (3, {}))
+        self.assertEqual((len(log.output), list(self.indexes())), (2, ["raw_bits"]))
 
 
 class BatchMigrationTest(MigrationTest):
