@@ -79,6 +79,8 @@ version=$(sed -n 's/^Version: //p' "$build/sdb.pc")
 for folder in "$top" "$source"; do
     is "$(node -p 'require(process.argv[1]).version' "$folder/package.json")" "$version" \
         "package.json has the library's version"
+    # With exports, require('sdb') in the checkout would load the source, not the installed package.
+    is "$(grep -c '"exports"' "$folder/package.json")" 0 "package.json has no exports"
 done
 is "$(find node_modules -name sdb.node -exec nm -D --defined-only -j {} +)" \
     napi_register_module_v1 "the addon exports only its entry point"

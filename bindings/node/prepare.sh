@@ -31,3 +31,8 @@ fi
 } >"$build/log" 2>&1 || fail
 cp bindings/node/sdb.node "$top/bindings/node/"
 cp "$top/bindings/node/drizzle/index.d.ts" "$top/bindings/node/drizzle/index.d.mts"
+# The root of this package is the root of the checkout, so sdb/drizzle must resolve there.
+cd "$top"
+echo "module.exports = require('./bindings/node/drizzle');" >drizzle.js
+echo "export * from './bindings/node/drizzle';" >drizzle.d.ts
+echo "export * from './bindings/node/drizzle/index.mjs';" | tee drizzle.d.mts >drizzle.mjs

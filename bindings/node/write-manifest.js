@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // write-manifest.js PACKAGE: makes the package.json in that folder describe the binaries beside it,
-// so that npm refuses the tarball on another platform. It also adds the entry points.
+// so that npm refuses the tarball on another platform.
 'use strict';
 const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
@@ -26,12 +26,4 @@ if (process.platform === 'linux') {
   if (isGlibc) manifest.engines.glibc = `>=${describe('glibc', folder)}`;
 }
 if (fs.existsSync(licenses)) manifest.license = describe('license', licenses);
-// In the source's manifest, they would make require('sdb') in bench/ load the source.
-manifest.exports = {
-  '.': './index.js',
-  './drizzle': { import: './drizzle/index.mjs', default: './drizzle/index.js' },
-  // Every file stays reachable, as in a package without `exports`.
-  './index': './index.js', './package': './package.json',
-  './lib/*.js': './lib/*.js', './lib/*': './lib/*.js', './*': './*',
-};
 fs.writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`);

@@ -4,11 +4,13 @@
 
 /** @import { Database } from '..' */
 /** @typedef {Record<string, string | number | undefined>} Method `using`, and options of WITH */
-/** @typedef {{name: string, table: string, sql: string, columns: string[]}} Index */
+/** @typedef {{name: string, table: string, columns: string[]}} Keys */
+/** @typedef {Keys & {sql: string, needs: string[]}} Index `needs` has every column that it reads */
 
 /** Tells an index whose declaration was removed from one that never had one. */
 const DECLARED = '/* declared in Drizzle */';
 const QUOTED_OR_COMMENT = /"[^"]*"|`[^`]*`|'[^']*'|\[[^\]]*\]|--[^\n]*|\/\*[^]*?\*\//g;
+const TOKEN = /(?:"[^"]*")+|(?:`[^`]*`)+|x?'[^']*'|\[[^\]]*\]|[\w$\x80-\uffff]+|\S/gi;
 const INDEXES = `SELECT name, tbl_name AS "table", sql FROM sqlite_schema
   WHERE type = 'index' AND sql IS NOT NULL`;
 
@@ -28,11 +30,25 @@ const namesFrom = (client, source, name) =>
 /** Returns none if the table does not exist. @param {Database} client @param {string} table */
 const columnsOf = (client, table) => namesFrom(client, 'pragma_table_xinfo', table);
 
+/** The names in an index's keys and condition, in lower case. @param {string} sql */
+function namesIn(sql) {
+  const code = sql.replace(QUOTED_OR_COMMENT, text => /^[-/]/.test(text) ? ' ' : text);
+  /** @type {string[]} */
+  const tokens = code.toLowerCase().match(TOKEN) ?? [];
+  const keys = tokens.indexOf('('), options = tokens.indexOf('with', keys);
+  if (tokens[options + 1] === '(') tokens.splice(options, tokens.indexOf(')', options) - options);
+  return tokens.filter((_, at) => at > keys && tokens[at + 1] !== '(').map(token =>
+    /^["`[]/.test(token) ? token.slice(1, -1).replaceAll(token[0].repeat(2), token[0]) : token);
+}
+
 /** @param {Database} client @param {(index: {sql: string}) => boolean} test @returns {Index[]} */
 function findIndexes(client, test) {
-  return /** @type {Index[]} */ (client.prepare(INDEXES).all()).filter(test).map(index => ({
-    ...index, columns: namesFrom(client, 'pragma_index_info', index.name).filter(Boolean),
-  }));
+  return /** @type {Index[]} */ (client.prepare(INDEXES).all()).filter(test).map(index => {
+    const columns = namesFrom(client, 'pragma_index_info', index.name).filter(Boolean);
+    const names = namesIn(index.sql);
+    const named = columnsOf(client, index.table).filter(name => names.includes(name.toLowerCase()));
+    return { ...index, columns, needs: [...columns, ...named] };
+  });
 }
 
 /** The end of a CREATE INDEX, after the table. @param {string[]} columns @param {Method} method */
@@ -44,7 +60,10 @@ function definition(columns, { using, ...options }) {
   return settings.length ? `${keys} WITH (${settings.join(', ')})` : keys;
 }
 
-/** Creates an index, in place of its namesake. @param {Database} client @param {Index} index */
+/**
+ * Creates an index, in place of its namesake.
+ * @param {Database} client @param {{name: string, sql: string}} index
+ */
 function replace(client, { name, sql }) {
   try {
     client.transaction(() => {
@@ -57,7 +76,7 @@ function replace(client, { name, sql }) {
   }
 }
 
-/** @param {Database} client @param {Omit<Index, 'sql'>} index @param {Method} method */
+/** @param {Database} client @param {Keys} index @param {Method} method */
 function create(client, index, method) {
   const head = `CREATE INDEX ${quote(index.name)} ON ${quote(index.table)}`;
   replace(client, { ...index, sql: `${head} ${definition(index.columns, method)}` });
@@ -80,7 +99,7 @@ function restore(client, indexes, report) {
   const present = new Set(findIndexes(client, isSearchIndex).map(({ name }) => name));
   for (const index of indexes) {
     if (present.has(index.name) || !columnsOf(client, index.table).length) continue;
-    if (hasColumns(client, index)) {
+    if (hasColumns(client, { table: index.table, columns: index.needs })) {
       replace(client, index);
       present.add(index.name);
       report(`the search index ${index.name} was restored, because the change of the schema lost `

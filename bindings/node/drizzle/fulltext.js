@@ -20,7 +20,7 @@ const MODES = {
   all: text => words(text).join(' '),
   any: text => words(text).join(' OR '),
   phrase,
-  query: text => check.string(text, 'the query'),
+  raw: text => check.string(text, 'the query'),
 };
 
 /** @param {unknown} value @param {string} what */
@@ -73,12 +73,16 @@ function createFulltext(modules) {
   /** @param {SQLiteTable | SQLiteColumn} target @param {unknown} text @param {unknown} [options] */
   function matches(target, text, options) {
     const isColumn = orm.is(target, orm.Column);
-    const { mode = 'all', index } = check.options(options, isColumn ? ['mode'] : ['mode', 'index']);
+    const given = check.options(options, ['mode', 'prefix', ...isColumn ? [] : ['index']]);
+    const { mode = 'all', index } = given, prefix = check.flag(given, 'prefix');
     const toQuery = MODES[check.choice(mode, 'the option "mode"', Object.keys(MODES))];
+    if (prefix && mode === 'raw') {
+      throw new TypeError('a raw query cannot have the option "prefix"; write * in the query');
+    }
     const encoder = {
       mapToDriverValue(/** @type {unknown} */ value) {
         if (typeof value !== 'string') throw new TypeError('the search text must be a string');
-        return toQuery(value);
+        return toQuery(value) + (prefix ? '*' : '');
       },
     };
     const query = orm.is(text, orm.Placeholder) ? sql.param(text, encoder)

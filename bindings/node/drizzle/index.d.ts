@@ -79,13 +79,13 @@ export function fulltextIndex(name: string, options?: FulltextIndexOptions):
   { on(...columns: [SQLiteColumn, ...SQLiteColumn[]]): IndexBuilder };
 
 /** All words (the default), any word, the words in a row, or a query in FTS5's syntax. */
-export type MatchMode = 'all' | 'any' | 'phrase' | 'query';
+export type MatchMode = 'all' | 'any' | 'phrase' | 'raw';
 
-/** `index` names one of a table's several full-text indexes. */
+/** `prefix` lets the last word be incomplete. `index` chooses among several full-text indexes. */
 export function matches(table: SQLiteTable, text: string | Placeholder,
-  options?: { mode?: MatchMode; index?: string }): SQL<boolean>;
+  options?: { mode?: MatchMode; prefix?: boolean; index?: string }): SQL<boolean>;
 export function matches(column: SQLiteColumn, text: string | Placeholder,
-  options?: { mode?: MatchMode }): SQL<boolean>;
+  options?: { mode?: MatchMode; prefix?: boolean }): SQL<boolean>;
 
 /** The score of a row that `matches` has found. Smaller is better. */
 export function rank(table: SQLiteTable, options?: { index?: string; weights?: readonly number[] }):

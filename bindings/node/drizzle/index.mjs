@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The entry point sdb/drizzle for ES modules.
+// The entry point sdb/drizzle.mjs for ES modules.
 import * as orm from 'drizzle-orm';
 import * as migrator from 'drizzle-orm/migrator';
 import * as core from 'drizzle-orm/sqlite-core';

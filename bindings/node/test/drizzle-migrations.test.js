@@ -68,6 +68,25 @@ test('an index that a rebuild loses is restored or reported, and DROP INDEX is o
   }
 });
 
+test('a rebuild reports an index whose condition or expression loses a column', async t => {
+  for (const [column, definition, count] of [
+    ['state', 'fulltext(body) WHERE State > 0', 0], ['"a""b"', 'fulltext(body) WHERE "a""b"', 0],
+    ['größe', "fulltext(body) WITH (tokenize = 'ascii') WHERE [größe] > 0", 0],
+    ['data', "vector(json_extract(data, '$.e')) WITH (dimensions = 3)", 0],
+    ['ranking', "fulltext(body) WITH (ranking = 'tfidf') WHERE id > 0", 1],
+    ['length', "fulltext(body) WHERE length(body) /* length */ AND body <> 'length'", 1],
+  ]) {
+    const client = open(t), warned = once(process, 'warning');
+    await migrate(drizzle(client), writeMigrations([
+      [`CREATE TABLE notes(id integer PRIMARY KEY, body text, ${column})`,
+        `CREATE INDEX i ON notes USING ${definition}`],
+      rebuild('body').map(statement => statement.replace('*', 'id, body')),
+    ]));
+    equal(searchIndexes(client).length, count, definition);
+    match((await warned)[0].message, count ? /i was restored/ : /i was dropped with a column/);
+  }
+});
+
 test('a failed migration changes nothing', async t => {
   const client = open(t), db = drizzle(client);
   await migrate(db, writeMigrations([FIRST]));
@@ -83,7 +102,7 @@ test('a failed migration changes nothing', async t => {
 });
 
 const SCHEMA = `import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
-  import { fulltextIndex, vector, vectorIndex } from 'sdb/drizzle';
+  import { fulltextIndex, vector, vectorIndex } from 'sdb/drizzle.mjs';
   export const notes = sqliteTable('notes', {
     id: integer().primaryKey(), state: text().default('new'), bodyText: text(),
     embedding: vector({ dimensions: 3 }),
@@ -134,7 +153,7 @@ function newProject() {
 function notesProject() {
   const project = newProject();
   project.write('schema.ts', SCHEMA);
-  project.write('drizzle.config.ts', `import { withSearchIndexes } from 'sdb/drizzle';
+  project.write('drizzle.config.ts', `import { withSearchIndexes } from 'sdb/drizzle.mjs';
     export default withSearchIndexes(${SETTINGS});`);
   return project;
 }
@@ -200,7 +219,7 @@ test('drizzle-kit push', needsKit, () => {
 
 test('files for the dialect turso need no migrator of sdb', needsKit, () => {
   const { folder, write, kit, use } = notesProject();
-  write('drizzle.config.ts', `import { withSearchIndexes } from 'sdb/drizzle';
+  write('drizzle.config.ts', `import { withSearchIndexes } from 'sdb/drizzle.mjs';
     export default withSearchIndexes(${SETTINGS.replace('sqlite', 'turso')});`);
   const upgrade = (source, expected) => {
     write('schema.ts', source);

@@ -6,7 +6,7 @@ import Database from 'sdb';
 import {
   cosineDistance, drizzle, fulltextIndex, matches, migrate, nearestFirst, rank, vector, vectorIndex,
   withSearchIndexes,
-} from 'sdb/drizzle';
+} from 'sdb/drizzle.mjs';
 
 const notes = sqliteTable('notes', {
   id: integer().primaryKey(), body: text(), embedding: vector({ dimensions: 3 }).notNull(),

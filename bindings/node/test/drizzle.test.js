@@ -176,8 +176,16 @@ test('full-text matching and ranking', async t => {
   deepEqual(await find(matches(notes, 'cups\tcoffee', { mode: 'any' })), [1, 3]);
   deepEqual(await find(matches(notes, 'green tea', { mode: 'phrase' })), [1]);
   deepEqual(await find(matches(notes, 'black NOT green')), [2]);
-  deepEqual(await find(matches(notes, 'black NOT green', { mode: 'query' })), [3]);
-  for (const empty of ['', ' ', '*', '"']) deepEqual(await find(matches(notes, empty)), []);
+  deepEqual(await find(matches(notes, 'black NOT green', { mode: 'raw' })), [3]);
+  deepEqual(await find(matches(notes, 'coff')), []);
+  deepEqual(await find(matches(notes.title, 'coff ', { prefix: true })), [3]);
+  deepEqual(await find(matches(notes, 'cup coff', { mode: 'any', prefix: true })), [3]);
+  deepEqual(await find(matches(notes, 'green te', { mode: 'phrase', prefix: true })), [1]);
+  throws(() => matches(notes, 'te', { mode: 'raw', prefix: true }), /write \* in the query/);
+  for (const empty of ['', ' ', '*', '"']) {
+    deepEqual(await find(matches(notes, empty)), []);
+    deepEqual(await find(matches(notes, empty, { prefix: true })), []);
+  }
   const search = { where: matches(notes, 'tea'), orderBy: rank(notes) };
   deepEqual(await ids(db.query.notes.findMany(search)), [2, 1]);
   deepEqual(await ids((await db.query.users.findFirst({ with: { notes: search } })).notes), [2, 1]);
@@ -219,8 +227,14 @@ test('mistakes in declarations are named', () => {
   throws(() => drizzle('app.sdb'), /must be a Database/);
 });
 
+test('the entry point hides no other path of the package', () => {
+  const main = require.resolve('sdb'), folder = main.match(/sdb(.bindings.node)?(?=.index.js$)/)[0];
+  for (const name of ['sdb/', folder, `${folder}/index`]) equal(require.resolve(name), main);
+  equal(require.resolve(`${folder}/sdb`), require.resolve(`${folder}/sdb.node`));
+});
+
 test('ES modules get the same names, and the errors of their own drizzle-orm', async t => {
-  const [module, orm] = await Promise.all([import('sdb/drizzle'), import('drizzle-orm')]);
+  const [module, orm] = await Promise.all([import('sdb/drizzle.mjs'), import('drizzle-orm')]);
   deepEqual(Object.keys(module), Object.keys(entry).sort());
   const db = module.drizzle(open(t));
   await rejects(db.transaction(tx => tx.rollback()), orm.TransactionRollbackError);
