@@ -8,6 +8,8 @@
 #ifndef SDB_ENGINE_NET_TLS_H
 #define SDB_ENGINE_NET_TLS_H
 
+#include <stdbool.h>
+
 #include <sdb/db.h>
 
 struct net_stream;

@@ -10,6 +10,7 @@
 #define SDB_SQLITE3_BRIDGE_ARCHIVE_H
 
 #include <sdb/archive.h>
+#include <sdb/kv.h>
 
 struct database;
 

@@ -22,7 +22,9 @@ function summarize(status) {
   if (status.state === "joining") return "This node is joining the cluster.";
   const text = `Cluster ${status.cluster}, term ${status.term}, ` +
     `commit index ${status.commit_index}. `;
-  if (!status.leader) return `${text}This node knows no leader: writes and linearizable reads wait.`;
+  if (!status.leader) {
+    return `${text}This node knows no leader: writes and linearizable reads wait.`;
+  }
   return status.ready ? text : `${text}This node is not ready: ${status.message ?? status.reason}.`;
 }
 

@@ -81,9 +81,9 @@ struct archive {
 
     /* For a file that several handles have open with the archive (archive_standby.c). */
     uintptr_t opening_thread;
-    _Atomic bool is_leaving;    /* no role or thread starts any more; set under `start_lock` */
     uint64_t reported_checksum; /* the ship thread's */
     int standby_waiters;        /* under `lock` */
+    _Atomic bool is_leaving;    /* no role or thread starts any more; set under `start_lock` */
 
     /* A replica's. */
     sdb_replication *replication;
