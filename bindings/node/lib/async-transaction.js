@@ -125,10 +125,12 @@ class AsyncTransaction {
 
   /** Waits for the savepoints that the function has left running. @param {boolean} commits */
   #finish(commits) {
-    return this.#connection.ownership.whenHeld(async () => {
+    const end = async () => {
       this.#scope.isEnding = true;
       await this.#connection.submit(Access.CONTROL, () => this.#end(commits));
-    }, Infinity);
+    };
+    const { seal } = this.#scope;
+    return seal ? seal.isEnding.then(end) : this.#connection.ownership.whenHeld(end, Infinity);
   }
 }
 

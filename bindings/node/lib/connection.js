@@ -161,7 +161,7 @@ class Connection extends Session {
     this.checkOpen();
     this.ownership.checkNotFailed(this.inTransaction);
     if (!this.ownership.callerHolds) throw new TypeError(NOT_OWNER);
-    this.refusesWrites = this.ownership.callerOutlivedRollback;
+    this.refusesWrites = this.ownership.callerOutlivedRollback || this.ownership.callerIsDoomed;
   }
 
   /** Must precede a synchronous request. */

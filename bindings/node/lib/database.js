@@ -208,7 +208,7 @@ class Database {
   /** @param {unknown} [options] */
   middleware(options) {
     this[CONNECTION].checkOpen();
-    return middleware(this, options);
+    return middleware(this, this[CONNECTION].ownership, options);
   }
 
   /** @param {unknown} name @param {unknown} options @param {unknown} [fn] */

@@ -35,8 +35,11 @@ class HeldReply {
     this.#headers = structuredClone(response.getHeaders());
   }
 
-  /** Resolves to the status, when the handler starts to reply. @returns {Promise<number>} */
-  hold() {
+  /**
+   * When the handler starts to reply, calls `onStart` at once, and resolves to its result.
+   * @template T @param {(status: number) => T} onStart @returns {Promise<T>}
+   */
+  hold(onStart) {
     const response = /** @type {any} */ (this.#response);
     this.#state = 'awaited';
     return new Promise(resolve => {
@@ -50,7 +53,8 @@ class HeldReply {
             return this.#state === 'awaited' ? call() : response;
           }
           if (this.#state === 'awaited') {
-            resolve(this.#start(name === 'writeHead' ? Number(args[0]) : response.statusCode));
+            this.#start(name === 'writeHead' ? Number(args[0]) : response.statusCode);
+            resolve(onStart(this.#status));
           } else if (name === 'writeHead') {
             return response; // a wrapper asks again, because Node.js has not stored the head
           }
@@ -67,7 +71,6 @@ class HeldReply {
     this.#state = 'held';
     this.#status = this.#response.statusCode = status;
     Object.defineProperty(this.#response, 'headersSent', { value: true, configurable: true });
-    return status;
   }
 
   #takeCalls() {

@@ -8,6 +8,7 @@ const { SqliteError } = require('./errors');
 const { HeldReply } = require('./held-reply');
 
 /** @import { IncomingMessage, ServerResponse } from 'node:http' */
+/** @import { Ownership } from './ownership' */
 /** @typedef {(error?: unknown) => void} Next */
 /** @typedef {import('./database').Database} Database */
 
@@ -29,18 +30,25 @@ const exchanges = new WeakMap();
 class Exchange {
   hasFailed = false;
 
-  /** @param {Database} db @param {ServerResponse} response @param {Next} next */
-  async run(db, response, next) {
+  /**
+   * @param {Database} db @param {Ownership} ownership @param {ServerResponse} response
+   * @param {Next} next
+   */
+  async run(db, ownership, response, next) {
     const disconnection = new AbortController(), abort = () => disconnection.abort();
     const reply = new HeldReply(response);
     response.once('close', abort);
     try {
       await db.transactionAsync(async () => {
-        const status = reply.hold();
+        const seal = ownership.sealer();
+        const outcome = reply.hold(status => {
+          const fails = status >= 400 || this.hasFailed;
+          response.off('close', abort);
+          seal(fails);
+          return fails;
+        });
         next();
-        const isError = await status >= 400;
-        response.off('close', abort);
-        if (isError || this.hasFailed) throw ROLL_BACK;
+        if (await outcome) throw ROLL_BACK;
       }, { signal: disconnection.signal });
     } catch (error) {
       if (error !== ROLL_BACK && !disconnection.signal.aborted) {
@@ -53,8 +61,8 @@ class Exchange {
   }
 }
 
-/** @param {Database} db @param {unknown} options */
-function middleware(db, options) {
+/** @param {Database} db @param {Ownership} ownership @param {unknown} options */
+function middleware(db, ownership, options) {
   const given = check.options(options, ['when']);
   const when = check.synchronous(given.when ?? mayWrite, 'the option "when"');
   const open = exchanges.get(db) ?? new WeakMap();
@@ -68,7 +76,7 @@ function middleware(db, options) {
     const exchange = new Exchange();
     open.set(response, exchange);
     // A request can inherit the context of an earlier one on its socket.
-    db.outsideTransaction(() => exchange.run(db, response, next).catch(next));
+    db.outsideTransaction(() => exchange.run(db, ownership, response, next).catch(next));
   }
 
   /**

@@ -20,6 +20,7 @@ const { callerWasRefused, leaveRefusedCall } = require('./synchronous-call');
  * @property {Scope | null} parent
  * @property {'starting' | 'open' | 'committed' | 'failed'} state
  * @property {boolean} isEnding Its commit or rollback is in line, so it takes no more calls.
+ * @property {{isDoomed: boolean, isEnding: Promise<void>} | null} seal Set by sealer().
  * @property {{error: unknown} | null} aborted Set by a signal, until the scope has ended.
  * @property {(error: unknown) => void} onAbort
  * @property {List<() => void>} waiters
@@ -32,6 +33,7 @@ const scopes = new AsyncLocalStorage();
 /** @param {Scope | null} parent @param {Scope['state']} state @returns {Scope} */
 const newScope = (parent, state) => ({
   parent, state, isEnding: false, aborted: null, onAbort() {}, waiters: new List(), childBeganAt: 0,
+  seal: null,
 });
 
 /** @param {Scope} scope */
@@ -76,6 +78,24 @@ class Ownership {
 
   get callerOutlivedRollback() {
     return this.#inheritedScope().state === 'failed';
+  }
+
+  /** Whether the caller's transaction is sealed, and will roll back. */
+  get callerIsDoomed() {
+    return this.#callerScope().seal?.isDoomed ?? false;
+  }
+
+  /**
+   * Returns a function that closes the caller's scope before the scope's own function has settled.
+   * From then on, asynchronous calls wait for its end. If it is doomed, synchronous writes throw.
+   * @returns {(isDoomed: boolean) => void}
+   */
+  sealer() {
+    const scope = this.#callerScope();
+    return AsyncResource.bind((/** @type {boolean} */ isDoomed) => {
+      const isEnding = this.whenHeld(async () => { scope.isEnding = true; }, Infinity);
+      scope.seal = { isDoomed, isEnding };
+    });
   }
 
   /** Whether the connection's transaction, if it has one, is that of a scope. */

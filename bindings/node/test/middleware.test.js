@@ -105,6 +105,33 @@ test('a held reply cannot be changed, and later work commits by itself', async t
   deepEqual([response.status, await response.json(), stored()], [200, 'first', [1, 2]]);
 });
 
+test('a write in the same tick as the reply is stored or throws', async t => {
+  const events = new EventEmitter();
+  const { other, send } = await serve(t, (app, count, db) => {
+    const insert = db.exec('CREATE TABLE audit(a)').prepare('INSERT INTO audit VALUES (1)');
+    const writes = {
+      async: () => insert.runAsync(),
+      sync: async () => insert.run(),
+      nested: () => db.transactionAsync(() => insert.runAsync()),
+    };
+    app.post('/audit', async ({ query }, response) => {
+      const earlier = query.busy && db.transactionAsync(() => db.execAsync('SELECT 1'));
+      response.sendStatus(Number(query.status));
+      const outcome = await writes[query.kind]().then(() => 'stored', () => 'refused');
+      await earlier;
+      events.emit('done', outcome);
+    });
+  });
+  for (const query of ['kind=async', 'kind=sync', 'kind=nested', 'kind=async&busy=1']) {
+    for (const [status, ...expected] of [[400, 'refused', 0], [200, 'stored', 1]]) {
+      const [response, [outcome]] =
+        await Promise.all([send(`/audit?${query}&status=${status}`), once(events, 'done')]);
+      const { changes } = other.prepare('DELETE FROM audit').run();
+      deepEqual([query, response.status, outcome, changes], [query, status, ...expected]);
+    }
+  }
+});
+
 test('an error after the reply does not undo what the client was told', async t => {
   const { stored, send } = await serve(t, (app, count, db) => {
     const ignore = (error, request, response, next) => response.headersSent || next(error);
