@@ -42,6 +42,10 @@ class BackupResult(NamedTuple):
     reused_bytes: int
 
 
+def block_savepoint(depth: int) -> str:
+    return f"sdb_block_{depth}"
+
+
 class Connection(Defining):
     """A connection to a database, from connect()."""
 
@@ -78,7 +82,8 @@ class Connection(Defining):
         if dialect not in (None, "sqlite", "standard"):
             raise ValueError(f"dialect must be 'sqlite' or 'standard', got {dialect!r}")
         self._init_state()
-        self._turns.has_threads = not check_same_thread
+        if not check_same_thread:
+            self._turns.allow_threads()
         timeout_ms = int(min(max(timeout, 0) * 1000, 2**31 - 1))
         self._open(
             os.fsencode(database), uri, timeout_ms, check_same_thread, cached_statements,
@@ -108,6 +113,7 @@ class Connection(Defining):
     def _init_state(self) -> None:
         self._scopes: list[_tasks.Scope] = []
         self._turns = Turns()
+        self._block_ids: dict[int, object] = {}  # by depth, of the latest block
         self._rolled_back: weakref.WeakSet[_tasks.Membership] = weakref.WeakSet()
         self._variable_frames: dict[str, weakref.ref[_native.Cursor]] = {}
 
@@ -232,7 +238,7 @@ class Connection(Defining):
             return self
         if self._writers:
             self._writers.forget_commits()  # they precede the block
-        scope = _tasks.Scope(self._turns.has_threads)
+        scope = _tasks.Scope(self._turns.opener)
         if scope.owner and not self._owner:
             self._disown()
         self._scopes.append(scope)
@@ -263,7 +269,7 @@ class Connection(Defining):
 
     def _scope(self) -> _tasks.Scope | None:
         """Return the caller's innermost `with db:`."""
-        return _tasks.scope_of_caller(self._scopes)
+        return next((scope for scope in self._scopes[::-1] if scope.covers_caller()), None)
 
     def _commit_scope(self) -> _tasks.Scope | None:
         """If `with db:` alone controls the caller's transaction, commit, and return the scope."""
@@ -396,7 +402,7 @@ class Connection(Defining):
 
     def _run_block(self: C, serializable: bool, immediate: bool) -> Iterator[C]:
         depth, outer, owner = self._blocks, self._owner, None
-        savepoint = f"sdb_block_{depth}" if depth or self.in_transaction else None
+        savepoint = block_savepoint(depth) if depth or self.in_transaction else None
         if savepoint:
             _native.Connection.execute(self, f"SAVEPOINT {savepoint}")
         try:
@@ -404,7 +410,7 @@ class Connection(Defining):
                 _native.Connection.execute(self, "BEGIN IMMEDIATE")
             elif not savepoint:
                 self._begin_concurrent(bool(serializable))
-            self._blocks = depth + 1
+            self._blocks, self._block_ids[depth + 1] = depth + 1, object()
             if task := _tasks.current_task():
                 owner = self._owner = _tasks.Owner(task, outer)
             try:

@@ -25,6 +25,7 @@ class Connection:
     text_factory: Callable[[bytes], Any]
     _begin: str | None
     _blocks: int
+    _pooled_reservations: int
     _joins_models: bool
     _binds_untyped: bool
     _has_task_writers: bool

@@ -11,7 +11,8 @@ from contextvars import Context, ContextVar
 from functools import partial, wraps
 from typing import Any, Generic, ParamSpec, TypeVar
 
-from ._callers import acts_for, is_calling, is_suspended, pooled_generator
+from ._callers import acts_for, is_current_work, pooled_block, running_loop
+from ._callers import current_task as current_task
 from ._errors import ProgrammingError
 
 T = TypeVar("T")
@@ -21,16 +22,6 @@ P = ParamSpec("P")
 _ASYNC_CODE_FLAGS = 0x80 | 0x200  # CO_COROUTINE and CO_ASYNC_GENERATOR; inspect is slow to import
 _memberships: ContextVar[tuple["Membership", ...]] = ContextVar("sdb_memberships", default=())
 _leftovers: ContextVar[tuple["Membership", ...]] = ContextVar("sdb_leftovers", default=())
-
-
-def _running_loop() -> Any:
-    events = sys.modules.get("asyncio.events")
-    return events._get_running_loop() if events and hasattr(events, "_get_running_loop") else None
-
-
-def current_task() -> Any:
-    """Return the running asyncio task or None, without importing asyncio."""
-    return sys.modules["asyncio"].current_task() if _running_loop() else None
 
 
 def other_contexts(excluded_task: Any) -> Iterator[Context]:
@@ -92,7 +83,7 @@ class Owner:
         """After a rollback, mark the tasks that have inherited the membership."""
         self.membership.is_rolled_back = True
         inherited, self.membership = weakref.ref(self.membership), Membership(self)
-        if (membership := inherited()) and _running_loop() is self.task.get_loop():
+        if (membership := inherited()) and running_loop() is self.task.get_loop():
             for context in other_contexts(self.task):
                 if membership in context.run(_memberships.get):
                     context.run(_leftovers.set, (*context.run(_leftovers.get), membership))
@@ -128,32 +119,25 @@ class Owner:
 
 
 class Scope:
-    """An open `with db:`. It covers its task, or else its pooled generator, or else its thread."""
+    """An open `with db:`. It covers its task, or else its thread, or a request that has many.
 
-    def __init__(self, has_threads: bool) -> None:
+    The last needs a connection that the request has opened. On a shared one, the transaction that
+    its calls begin would also take in the writes of other requests, and roll them back.
+    """
+
+    def __init__(self, opener: "weakref.ref[Any] | None") -> None:
         task = current_task()
         self.owner = Owner(task) if task else None
         self.has_waited = False  # for a message, which makes the block a worker loop
-        self.generator = pooled_generator() if has_threads and not task else None
+        self._pooled = pooled_block(opener) if not task and is_current_work(opener) else None
         self._thread = threading.get_ident()
 
     def covers_caller(self) -> bool:
         if self.owner:
             return self.owner.is_own_task_or_thread() and self.owner.includes_caller()
-        if self.generator:
-            return is_calling(self.generator)
+        if self._pooled:
+            return self._pooled.includes_caller(includes_unknown=True)
         return self._thread == threading.get_ident()
-
-
-def scope_of_caller(scopes: list[Scope]) -> Scope | None:
-    """Return the caller's innermost scope, or else one that a generator has left to any thread."""
-    yielded = None
-    for scope in scopes[::-1]:
-        if scope.covers_caller():
-            return scope
-        if not yielded and scope.generator and is_suspended(scope.generator):
-            yielded = scope
-    return yielded
 
 
 def is_async(function: object) -> bool:

@@ -112,6 +112,7 @@ typedef struct connection {
     unsigned long holder;
     unsigned depth, waiters;
     unsigned reservations; /* the holder keeps the lock between calls, for a transaction block */
+    unsigned pooled_reservations; /* those of them that belong to a request, not to a thread */
     bool is_restricted; /* a callback is running that must not use the connection */
     futex handoff; /* 1 from a handoff until a waiter takes it */
 

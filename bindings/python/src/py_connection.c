@@ -269,8 +269,10 @@ static PyObject *connection_reserve(Connection *self, PyObject *Py_UNUSED(args))
 /* A generator can leave its block in another thread than it entered it. */
 static PyObject *connection_adopt(Connection *self, PyObject *Py_UNUSED(args))
 {
-    if (self->reservations && !self->depth && !self->creator)
+    if (self->reservations && !self->depth && !self->creator) {
         self->holder = PyThread_get_thread_ident();
+        if (self->pooled_reservations == self->reservations) self->pooled_reservations--;
+    }
     return Py_NewRef(Py_None);
 }
 
@@ -403,6 +405,7 @@ static PyMemberDef connection_members[] = {
      "Converts the bytes of a TEXT value. The default is str."},
     {"_begin", T_OBJECT, offsetof(Connection, begin), 0, NULL},
     {"_blocks", T_UINT, offsetof(Connection, blocks), 0, NULL},
+    {"_pooled_reservations", T_UINT, offsetof(Connection, pooled_reservations), 0, NULL},
     {"_joins_models", T_BOOL, offsetof(Connection, joins_models), 0, NULL},
     {"_binds_untyped", T_BOOL, offsetof(Connection, binds_untyped), 0, NULL},
     {"_has_task_writers", T_BOOL, offsetof(Connection, has_task_writers), 0, NULL},

@@ -106,6 +106,13 @@ void connection_unreserve(Connection *c)
     hand_off(c);
 }
 
+/* The pool thread that last worked in a block may be serving another request by now. */
+static bool needs_turn(const Connection *c, unsigned long thread)
+{
+    if (c->depth) return c->holder != thread;
+    return c->reservations && (c->holder != thread || c->reservations == c->pooled_reservations);
+}
+
 bool connection_lock(Connection *c)
 {
     const unsigned long thread = PyThread_get_thread_ident();
@@ -115,7 +122,7 @@ bool connection_lock(Connection *c)
     if (c->creator && c->creator != thread)
         return misuse("a connection can only be used in the thread that created it: open one for "
                       "each thread, or pass check_same_thread=False");
-    if ((c->depth || c->reservations) && c->holder != thread) {
+    if (needs_turn(c, thread)) {
         if (!await_handoff(c)) return false;
     } else if (c->is_restricted) {
         return misuse("this callback or signal handler cannot use the connection, which is in the "

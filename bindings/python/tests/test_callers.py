@@ -5,7 +5,7 @@ import asyncio
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager, nullcontext
 from unittest import mock
 
 import sdb
@@ -24,6 +24,8 @@ def dependency(db, block):
 
 
 class PoolTest(DatabaseTest):
+    """Threads of a ThreadPoolExecutor, which do not tell whom they serve."""
+
     def setUp(self):
         super().setUp()
         self.db.execute("CREATE TABLE t(n INTEGER)")
@@ -32,55 +34,56 @@ class PoolTest(DatabaseTest):
     def call(self, thread, function, *arguments):
         return self.pools[thread].submit(function, *arguments).result()
 
-    def test_every_model_joins_from_any_thread(self):
-        other = self.connect()
-        for kind, block in BLOCKS.items():
-            self.db.keyspace("k").clear()
-            for name, write in WRITES.items():
-                if kind == "transaction" and name == "retried block":
-                    continue  # a savepoint has no options
-                for error in KeyError, None:
-                    with self.subTest(kind=kind, name=name, error=error):
-                        before, manager = contents(other), dependency(self.db, block)
-                        self.call(1, write, self.call(0, manager.__enter__))
-                        self.assertEqual(contents(other), before)
-                        self.call(2, manager.__exit__, error, None, None)
-                        self.assertEqual(contents(other) == before, bool(error))
-        self.call(1, WRITES["send"], self.db)
-        self.assertFalse(self.db.in_transaction)
+    @contextmanager
+    def own_connection(self):
+        with self.connect() as db:
+            yield db
+
+    def test_every_model_joins_on_the_connection_of_a_generator(self):
+        for name, write in WRITES.items():
+            for error in KeyError, None:
+                with self.subTest(name=name, error=error):
+                    before, manager = contents(self.db), self.own_connection()
+                    self.call(1, write, self.call(0, manager.__enter__))
+                    self.assertEqual(contents(self.db), before)
+                    self.call(2, manager.__exit__, error, None, None)
+                    self.assertEqual(contents(self.db) == before, bool(error))
 
     def test_job_is_scheduled_only_if_the_block_commits(self):
+        for name, error in ("undone", KeyError), ("kept", None):
+            manager = self.own_connection()
+            db = self.call(0, manager.__enter__)
+            self.call(1, lambda: db.jobs.schedule(name, sql="SELECT 1"))
+            self.call(2, manager.__exit__, error, None, None)
+        self.assertEqual([job.name for job in self.db.jobs.list()], ["kept"])
+
+    def test_only_the_entering_thread_joins_on_a_shared_connection(self):
+        db = self.connect(timeout=0)
+        jobs = db.queue("jobs")
         for kind, block in BLOCKS.items():
-            for error in KeyError, None:
-                name = kind[0] + ("-undone" if error else "-kept")
-                manager = dependency(self.db, block)
-                self.call(0, manager.__enter__)
-                self.call(1, lambda: self.db.jobs.schedule(name, sql="SELECT 1"))
-                self.call(2, manager.__exit__, error, None, None)
-        self.assertCountEqual([job.name for job in self.db.jobs.list()],
-                              ["w-kept", "t-kept"])
+            manager = dependency(db, block)
+            self.call(0, manager.__enter__)
+            if kind == "with db":
+                self.call(1, jobs.send, "kept")
+            else:
+                self.assertRaisesRegex(sdb.Error, "locked", self.call, 1, jobs.send, "refused")
+            self.call(0, jobs.send, "undone")
+            self.call(2, manager.__exit__, KeyError, None, None)
+        self.assertEqual([message.body for message in jobs.peek()], [b"kept"])
 
-    def test_task_joins_the_block_of_a_pool_thread(self):
-        async def endpoint():
-            jobs.send("a")
-            self.db.execute("INSERT INTO t VALUES (1)")
-            with self.db.transaction():
-                jobs.send("b")
+    def test_block_that_outlives_its_generator_ends_in_any_thread(self):
+        def begin():
+            yield stack.enter_context(self.db.transaction()).execute("INSERT INTO t VALUES (1)")
 
-        jobs = self.db.queue("jobs")
-        for block in BLOCKS.values():
-            for error in KeyError, None:
-                manager = dependency(self.db, block)
-                self.call(0, manager.__enter__)
-                asyncio.run(endpoint())
-                self.call(1, manager.__exit__, error, None, None)
-        self.assertEqual((jobs.stats().ready, self.value("SELECT count(*) FROM t")), (4, 2))
+        with ExitStack() as stack:
+            self.call(0, next, begin())
+        self.assertEqual((self.db.in_transaction, self.value("SELECT n FROM t")), (False, 1))
 
     def test_generator_keeps_its_block_in_each_thread_that_resumes_it(self):
         def stream(block):
-            with block(self.db):
+            with block(db := self.connect()):
                 yield
-                yield jobs.send("a")
+                yield db.queue("jobs").send("a")
                 raise KeyError
 
         jobs = self.db.queue("jobs")
@@ -121,17 +124,6 @@ class PoolTest(DatabaseTest):
             self.call(0, next, before_the_yield(block, work))
         self.assertEqual(jobs.stats().ready, 3)
 
-    def test_nested_block_is_one_turn(self):
-        def endpoint():
-            with db.transaction():
-                self.assertRaisesRegex(sdb.Error, "locked", self.call, 2, db.execute, "SELECT 1")
-
-        db = self.connect(timeout=0)
-        manager = dependency(db, BLOCKS["transaction"])
-        self.call(0, manager.__enter__)
-        self.call(1, endpoint)
-        self.call(2, manager.__exit__, None, None, None)
-
     def test_block_of_another_request_is_no_savepoint(self):
         db = self.connect(timeout=0)
         first, second = (dependency(db, BLOCKS["transaction"]) for _ in range(2))
@@ -140,17 +132,99 @@ class PoolTest(DatabaseTest):
         self.call(1, first.__exit__, None, None, None)
         self.assertFalse(db.in_transaction)
 
-    def test_threads_take_turns_within_a_block(self):
-        def add(_):
-            for _ in range(20):
-                with self.db.transaction():
-                    space["n"] = str(int(space.get("n", 0)) + 1)
 
-        space, manager = self.db.keyspace("k"), dependency(self.db, BLOCKS["transaction"])
-        self.call(0, manager.__enter__)
-        in_threads(4, add)
-        self.call(0, manager.__exit__, None, None, None)
-        self.assertEqual(space["n"], b"80")
+@needs("anyio")
+class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
+    """Worker threads of AnyIO, as FastAPI uses them. A request is a task."""
+
+    async def asyncSetUp(self):
+        import anyio.to_thread
+
+        self.in_pool = anyio.to_thread.run_sync
+        self.db.execute("CREATE TABLE t(n INTEGER)")
+        self.jobs = self.db.queue("jobs")
+
+    async def in_other_thread(self, function, *arguments):
+        """Occupy the thread that the pool would use next."""
+        has_started, may_end = threading.Event(), threading.Event()
+        busy = asyncio.create_task(self.in_pool(lambda: (has_started.set(), may_end.wait())))
+        await asyncio.to_thread(has_started.wait)
+        try:
+            return await self.in_pool(function, *arguments)
+        finally:
+            may_end.set()
+            await busy
+
+    async def test_calls_of_the_request_join(self):
+        import anyio
+
+        def endpoint(db):
+            db.queue("jobs").send("")
+            with db.transaction():
+                db.execute("INSERT INTO t VALUES (1)")
+
+        for block in BLOCKS.values():
+            for error in KeyError, None:
+                db = await self.in_pool(self.connect)
+                manager, inner = dependency(db, block), dependency(db, BLOCKS["transaction"])
+                await self.in_pool(manager.__enter__)
+                await self.in_other_thread(endpoint, db)
+                await self.in_pool(inner.__enter__)
+                endpoint(db)
+                async with anyio.create_task_group() as group:
+                    group.start_soon(self.in_pool, endpoint, db)
+                await self.in_pool(inner.__exit__, None, None, None)
+                await self.in_other_thread(manager.__exit__, error, None, None)
+        self.assertEqual((self.jobs.stats().ready, self.value("SELECT count(*) FROM t")), (6, 6))
+
+    async def test_descendants_join_on_the_connection_of_the_request(self):
+        async def send():
+            jobs.send("")
+
+        for block in BLOCKS.values():
+            for start in lambda: asyncio.gather(send()), lambda: asyncio.to_thread(jobs.send, ""):
+                db = await self.in_pool(self.connect)
+                jobs, manager = db.queue("jobs"), dependency(db, block)
+                await self.in_pool(manager.__enter__)
+                await start()
+                await self.in_pool(manager.__exit__, KeyError, None, None)
+        self.assertEqual(self.jobs.peek(), [])
+
+    async def test_others_stay_out_of_a_transaction_even_in_its_threads(self):
+        async def other_request():
+            for write in lambda: jobs.send(""), db.transaction()(lambda: jobs.send("")):
+                self.assertRaisesRegex(sdb.Error, "locked", write)
+                for run in self.in_pool, self.in_other_thread, asyncio.to_thread:
+                    with self.assertRaisesRegex(sdb.Error, "locked"):
+                        await run(write)
+
+        db = await asyncio.to_thread(self.connect, timeout=0)
+        jobs, manager = db.queue("jobs"), dependency(db, BLOCKS["transaction"])
+        await self.in_pool(manager.__enter__)
+        await asyncio.create_task(other_request())
+        await self.in_other_thread(jobs.send, "in a thread")
+        await asyncio.create_task(other_request())
+        jobs.send("on the loop")
+        await asyncio.create_task(other_request())
+        await self.in_pool(manager.__exit__, None, None, None)
+        self.assertEqual(self.jobs.stats().ready, 2)
+
+    async def test_rejected_request_keeps_the_write_of_another(self):
+        def write():
+            has_started.set()
+            with self.db.transaction():
+                self.jobs.send("")
+
+        for kind, block in BLOCKS.items():
+            manager, has_started = dependency(self.db, block), threading.Event()
+            await self.in_pool(manager.__enter__)
+            await self.in_other_thread(self.jobs.send, "")
+            other = asyncio.create_task(self.in_other_thread(write))
+            await asyncio.to_thread(has_started.wait)
+            await asyncio.wait([other], timeout=None if kind == "with db" else 0.05)
+            await self.in_pool(manager.__exit__, KeyError, None, None)
+            await other
+        self.assertEqual(self.jobs.stats().ready, 3)  # `with db:` began no transaction for its send
 
 
 class TaskTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):

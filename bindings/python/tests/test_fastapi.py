@@ -273,6 +273,43 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         self.assertEqual((stored(self.db), ids), ([1, 2, 3], [1, 2, 3, 101, 102, 103, 1000]))
         self.assertEqual(self.db.queue("audit").stats().ready, 1)
 
+    @needs("sqlalchemy")
+    async def test_session_rolls_back_to_its_first_write_across_blocks(self):
+        from sqlalchemy import orm, text
+
+        def steps(session=Depends(sdb.fastapi.session), db=DB):
+            def add(number, prefix=""):
+                session.execute(text(f"{prefix} INSERT INTO t VALUES ({number})"))
+
+            with session:
+                session.execute(text("SELECT * FROM t")).all()
+                db.execute("INSERT INTO t VALUES (1)")
+            add(-1, "WITH unused AS (SELECT 1)")
+            session.rollback()
+            with contextlib.suppress(KeyError), db.transaction():
+                add(-2)
+                raise KeyError
+            with db.transaction():
+                add(2)
+            with db.transaction():
+                add(-3)
+                session.rollback()
+            for end, number in (session.commit, 3), (session.rollback, -4):
+                add(number)
+                with contextlib.suppress(KeyError), db.transaction():
+                    end()
+                    add(-5)
+                    raise KeyError
+                session.commit()
+            with db.transaction():
+                add(4)
+
+        self.db.execute("CREATE TABLE t(n INTEGER)")
+        self.app = await self.start(sessions=orm.Session)
+        self.app.post("/steps")(steps)
+        self.assertEqual(await self.request("POST", "/steps"), 200, self.errors)
+        self.assertEqual([n for n, in self.db.execute("SELECT n FROM t")], [1, 2, 3, 4])
+
     async def test_misuse_is_refused(self):
         self.app = FastAPI()
         self.app.post("/")(lambda db=DB: None)
