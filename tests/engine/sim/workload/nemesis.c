@@ -47,8 +47,11 @@ static void kill_process(struct participant *victim)
 
 static void stop_process(struct participant *victim)
 {
+    const uint64_t stop_ns = sim_scale(100 * SIM_MS, FAULT_MAX_NS);
+
     world->last_stop_moment = next_moment();
-    sim_process_stop(victim->process, sim_scale(100 * SIM_MS, FAULT_MAX_NS));
+    if (victim->machine == world->leader_machine) world->leader_resume_ns = sim_now_ns() + stop_ns;
+    sim_process_stop(victim->process, stop_ns);
 }
 
 static void lose_power(struct participant *victim)

@@ -59,6 +59,7 @@ struct world {
     uint64_t log_stalled_until_ns[SIM_MACHINES_MAX]; /* its server's log callback blocks */
     bool has_sharded_probe;    /* SHARDED_PROBE_KEYSPACE exists */
     unsigned leader_machine;   /* of a cluster: the last one that was seen to lead */
+    uint64_t leader_resume_ns; /* when the last stop of a leader's process ends */
     uint64_t moment;           /* a logical clock */
     uint64_t durable_moment;   /* what was seen before it survives power loss */
     uint64_t last_stop_moment; /* when a process was last stopped */

@@ -32,14 +32,18 @@ sdb_status ledger_wait(struct wait_ledger *ledger, struct http_session *session,
     session->pending_ns = NULL;
     session->patience_ns = patience_ns;
     wait->pending.until_ns = sim_now_ns();
+    wait->resume_ns = world->leader_resume_ns;
     wait->is_in_doubt = status != SDB_OK && status != SDB_CONFLICT && !is_refusal(status);
     return http_judge(session, status);
 }
 
 bool wait_may_lose(const struct recorded_wait *wait, struct period loss)
 {
+    const uint64_t end_ns =
+        wait->resume_ns > wait->pending.until_ns ? wait->resume_ns : wait->pending.until_ns;
+
     return wait->is_in_doubt && wait->pending.from_ns <= loss.until_ns &&
-           loss.from_ns <= wait->pending.until_ns + notice_ns();
+           loss.from_ns <= end_ns + notice_ns();
 }
 
 /* A wait that explains another loss is taken if that one finds a further wait. */

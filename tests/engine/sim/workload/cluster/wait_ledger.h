@@ -18,6 +18,7 @@ struct period {
 
 struct recorded_wait {
     struct period pending; /* at its client */
+    uint64_t resume_ns;    /* of a leader that was stopped when it ended */
     bool is_in_doubt;
     bool is_visited;       /* by the search for the loss that is being added */
     struct period loss;    /* the one that it explains; until_ns is 0 if none */
