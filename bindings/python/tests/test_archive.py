@@ -7,6 +7,7 @@ import datetime
 import os
 import pathlib
 import random
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -156,6 +157,42 @@ class FolderTest(ArchiveCase):
         os.rename("away", "backups")
         self.assertFalse(self.open().status().has_gap)
         self.assertEqual(self.restored(), [1])
+
+    def test_other_folder_at_the_path_is_an_outage(self):
+        archive = self.open(interval=0.01)
+        sdb.open_archive("other.sdb", "other").close()
+        os.mkdir("empty")
+        for n, stand_in in enumerate(["empty", "other"]):
+            archive.flush()
+            contents = set(pathlib.Path(stand_in).rglob("*"))
+            os.rename("backups/app", f"away{n}")
+            os.rename(stand_in, "backups/app")
+            self.insert(n)
+            self.wait_for(lambda: "not mounted" in (archive.status().error or ""))
+            self.assertRaisesRegex(sdb.OperationalError, "not mounted", archive.flush, 0.01)
+            os.rename("backups/app", stand_in)
+            self.assertEqual(set(pathlib.Path(stand_in).rglob("*")), contents)
+            shutil.copytree(f"away{n}", "back")  # with other inode numbers
+            os.rename("back", "backups/app")
+            archive.flush(PATIENCE)
+            self.assertEqual(self.restored(), list(range(n + 1)))
+
+    def test_commit_is_restored_from_the_newest_history_that_has_it(self):
+        with sdb.open_archive("app.sdb", "backups/app") as archive:
+            self.insert()
+            archive.flush()
+            start = archive.status().commit
+            self.insert(1, 2, 3)
+        for numbers in (11, 12), (21,):
+            os.remove("app.sdb")
+            sdb.restore_archive("backups/app", "app.sdb", until=start)
+            self.assertRaisesRegex(sdb.OperationalError, "the option 'replace'", self.open)
+            with sdb.open_archive("app.sdb", "backups/app", replace=True):
+                self.insert(*numbers)
+        self.assertEqual([self.restored(until=start + n) for n in range(4)],
+                         [[], [21], [11, 12], [1, 2, 3]])
+        with self.assertRaisesRegex(sdb.OperationalError, "does not have commit"):
+            self.restored(until=start + 4)
 
     def test_bad_input_is_refused(self):
         self.open()

@@ -25,7 +25,8 @@
 #include "index/kv/core/shipping_owner.h"
 #include "index/kv/core/two_phase.h"
 
-#define REPLACE_HINT "continue the archive with this file (archive.mode=replace)"
+#define REPLACE_HINT \
+    "continue the archive with this file (the option 'replace'; in a server, archive.mode=replace)"
 
 sdb_status sdb__archive_lost_race(const struct archive *archive)
 {

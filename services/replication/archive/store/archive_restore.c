@@ -292,9 +292,50 @@ static sdb_status target_is_too_old(const struct restore *restore)
                 oldest->commit, sdb__timestamp_format_ms(oldest->created_ms, text));
 }
 
+/* The newest checkpoint that leads to the target commit in the history whose end is `last`. */
+static const struct archive_checkpoint *base_in_history(const struct restore *restore,
+                                                        const struct archive_header *last)
+{
+    const uint64_t target = restore->options.until_commit;
+
+    for (size_t i = restore->checkpoints.count; i--;) {
+        const struct archive_checkpoint *checkpoint = &restore->checkpoints.items[i];
+
+        if (checkpoint->sequence <= last->history) break;
+        if (checkpoint->sequence > last->at.sequence + 1 || checkpoint->commit > target) continue;
+        return checkpoint->commit == target || last->end.commit >= target ? checkpoint : NULL;
+    }
+    return NULL;
+}
+
+/*
+ * A history that began at an earlier state may end before the target commit, which an older one
+ * has. If none has it, or a header cannot be read, the base stays, and the replay names the cause.
+ */
+static sdb_status choose_history(struct restore *restore)
+{
+    struct bucket *bucket = &restore->watched.bucket;
+    struct archive_head head;
+    struct archive_header *last = &head.header;
+    sdb_status status = sdb__bucket_head(bucket, &head);
+
+    while (status == SDB_OK) {
+        const struct archive_checkpoint *base = base_in_history(restore, last);
+
+        if (base) restore->base = *base;
+        if (base || last->history <= restore->checkpoints.items[0].sequence ||
+            last->history > last->at.sequence)
+            break;
+        status = sdb__bucket_log_header(bucket, last->history - 1, last);
+    }
+    return status == SDB_NOTFOUND || status == SDB_CORRUPT ? SDB_OK : status;
+}
+
 static sdb_status choose_base(struct restore *restore)
 {
     const sdb_restore_options *options = &restore->options;
+    const bool needs_commit =
+        options->until_commit && !options->until_ms && !options->allows_partial;
 
     TRY(sdb__bucket_checkpoints(&restore->watched.bucket, &restore->checkpoints));
     if (restore->checkpoints.count == 0) return sdb__bucket_empty(&restore->watched.bucket);
@@ -302,7 +343,7 @@ static sdb_status choose_base(struct restore *restore)
         restore->base = restore->checkpoints.items[i];
         if ((!options->until_commit || restore->base.commit <= options->until_commit) &&
             (!options->until_ms || restore->base.created_ms <= options->until_ms))
-            return SDB_OK;
+            return needs_commit && i > 0 ? choose_history(restore) : SDB_OK;
     }
     return target_is_too_old(restore);
 }

@@ -5,8 +5,9 @@
  * An object is the file FOLDER/KEY. It is written and synced in FOLDER/uploads, and then gets its
  * name from link(2), which fails if the name exists. A key has at most one '/'.
  *
- * Only the open creates FOLDER. If it disappears later, as when its disk is unmounted, every call
- * fails, so that it is not taken for an empty archive.
+ * Only the open creates FOLDER, and the empty file FOLDER/id-RANDOM. While that file is missing,
+ * every call fails, so that the mount point of an unmounted disk is not taken for the archive.
+ * Device and inode numbers would not do, because they can change when the disk comes back.
  */
 #include "services/replication/archive/store/folder_store.h"
 
@@ -25,6 +26,7 @@
 #include "services/replication/archive/store/archive_files.h"
 
 #define UPLOADS "/uploads"
+#define ID_PREFIX "id-"
 
 enum { URL_BYTES = 1024, ABANDONED_AFTER_S = 3600 };
 
@@ -34,6 +36,7 @@ struct folder_store {
     bool owns_io;
     const char *root; /* in `url` */
     char url[URL_BYTES];
+    struct file_path id_file; /* the folder itself, if a reader has found none */
 };
 
 static sdb_status check_cancel(const struct object_cancel *cancel)
@@ -47,17 +50,21 @@ static sdb_status store_status(sdb_status status)
     return status == SDB_READONLY ? SDB_DENIED : status;
 }
 
-/* For a name that was not found: SDB_OK if the folder itself is there. */
+/* SDB_OK if the folder is the one that was opened. */
 static sdb_status check_root(const struct folder_store *store)
 {
     struct stat about;
 
-    if (stat(store->root, &about) == 0) return SDB_OK;
+    if (stat(store->id_file.text, &about) == 0) return SDB_OK;
+    if (errno == ENOENT && stat(store->root, &about) == 0)
+        return FAIL(SDB_IO, "the archive's folder has been emptied or replaced, or its disk is not "
+                    "mounted: %s is missing", store->id_file.text);
     return FAIL(SDB_IO, "cannot use the archive's folder %s: %s", store->root, strerror(errno));
 }
 
 static sdb_status key_path(const struct folder_store *store, const char *key, struct file_path *out)
 {
+    TRY(check_root(store));
     return sdb__path_join(out, store->root, "/", key);
 }
 
@@ -180,6 +187,7 @@ static sdb_status list_objects(struct object_store *base, const struct object_li
 static sdb_status upload_path(const struct folder_store *store, const char *id,
                               struct file_path *out)
 {
+    TRY(check_root(store));
     return sdb__path_join(out, store->root, UPLOADS "/", id);
 }
 
@@ -194,7 +202,6 @@ static sdb_status create_parent(const struct folder_store *store, struct file_pa
     char *slash = strrchr(path->text, '/');
     sdb_status status;
 
-    TRY(check_root(store));
     *slash = '\0';
     status = store_status(sdb__local_folder_create(store->io, path->text));
     *slash = '/';
@@ -373,6 +380,35 @@ static sdb_status create_root(const struct folder_store *store)
     return SDB_OK;
 }
 
+static sdb_status take_id_file(void *context, const char *name)
+{
+    struct folder_store *store = context;
+
+    if (strncmp(name, ID_PREFIX, strlen(ID_PREFIX)) != 0) return SDB_OK;
+    TRY(sdb__path_join(&store->id_file, store->root, "/", name));
+    return SDB_END;
+}
+
+/* Writers that open a new folder at once may each create one. Any of them identifies it. */
+static sdb_status find_id_file(struct folder_store *store, bool creates)
+{
+    char name[sizeof ID_PREFIX + 16];
+    struct io_file *file;
+
+    TRY(sdb__path_join(&store->id_file, store->root, "", ""));
+    const sdb_status status = sdb__io_folder_list(store->io, store->root, take_id_file, store);
+
+    if (status != SDB_OK && status != SDB_END && status != SDB_NOTFOUND)
+        return store_status(status);
+    if (!creates || strcmp(store->id_file.text, store->root) != 0) return SDB_OK;
+    (void)snprintf(name, sizeof name, ID_PREFIX "%016" PRIx64, sdb__random_seed());
+    TRY(sdb__path_join(&store->id_file, store->root, "/", name));
+    TRY(store_status(
+        sdb__io_open(store->io, store->id_file.text, IO_OPEN_WRITE | IO_OPEN_CREATE, &file)));
+    sdb__io_close(file);
+    return store_status(sdb__io_parent_sync(store->io, store->id_file.text));
+}
+
 static sdb_status open_folder(const char *url, struct io *writer_io, struct object_store **out)
 {
     static const struct object_store_ops ops = {
@@ -395,10 +431,10 @@ static sdb_status open_folder(const char *url, struct io *writer_io, struct obje
     store->root = store->url + start;
     store->io = writer_io;
     store->owns_io = !writer_io;
-    const sdb_status status = writer_io ? create_root(store)
-                                        : sdb__io_new(SDB_BACKEND_POSIX, &sdb__mem_default,
-                                                      &store->io);
+    sdb_status status = writer_io ? create_root(store)
+                                  : sdb__io_new(SDB_BACKEND_POSIX, &sdb__mem_default, &store->io);
 
+    if (status == SDB_OK) status = find_id_file(store, writer_io != NULL);
     if (status == SDB_OK) *out = &store->base;
     else close_store(&store->base);
     return status;
