@@ -21,6 +21,8 @@ const OPEN_OPTIONS = ['key', 's3', 'replace', 'interval', 'checkpointInterval', 
 
 /** Archiving does not depend on the program keeping a reference. @type {Set<Archive>} */
 const openArchives = new Set();
+/** Each settles when a closeAsync() has ended or timed out. @type {Set<Promise<unknown>>} */
+const closes = new Set();
 const nothing = () => {};
 
 function closeAll() {
@@ -31,6 +33,26 @@ function closeAll() {
       console.error(`sdb: the last commits are not archived: ${error}`);
     }
   }
+}
+
+/** Ends the process by a signal, which emits no 'exit'. @param {NodeJS.Signals} signal */
+async function closeArchivesAndRaise(signal) {
+  while (closes.size) await Promise.all(closes);
+  closeAll();
+  process.kill(process.pid, signal);
+}
+
+/** @param {Promise<unknown>} closing @param {number} timeout */
+function trackClose(closing, timeout) {
+  /** @type {NodeJS.Timeout | undefined} */
+  let timer;
+  const expiry = new Promise(resolve => timer = setTimeout(resolve, timeout));
+  /** @type {Promise<unknown>} */
+  const ended = Promise.race([closing.catch(nothing), expiry]).then(() => {
+    clearTimeout(timer);
+    closes.delete(ended);
+  });
+  closes.add(ended);
 }
 
 function newCarrier() {
@@ -200,8 +222,10 @@ class Archive {
 
   async closeAsync() {
     if (!this.#beginClose()) return;
-    await Promise.all(this.#pending);
-    await askOnce(this.#carrier, Op.closeArchive, [this.#closeTimeout], nothing);
+    const closing = Promise.all(this.#pending)
+      .then(() => askOnce(this.#carrier, Op.closeArchive, [this.#closeTimeout], nothing));
+    trackClose(closing, this.#closeTimeout);
+    await closing;
   }
 }
 
@@ -299,5 +323,6 @@ async function listArchiveAsync(location, options) {
 }
 
 module.exports = {
-  listArchive, listArchiveAsync, openArchive, openArchiveAsync, restoreArchive, restoreArchiveAsync,
+  closeArchivesAndRaise, listArchive, listArchiveAsync, openArchive, openArchiveAsync,
+  restoreArchive, restoreArchiveAsync,
 };

@@ -6,6 +6,7 @@
 // outlives that connection until it has recorded the outcome of its function.
 'use strict';
 
+const { closeArchivesAndRaise } = require('./archive');
 const check = require('./check');
 const { SqliteError } = require('./errors');
 const { JobCall, Outcome, readLeased } = require('./job-call');
@@ -212,7 +213,7 @@ function onSignal(signal) {
   for (const runner of runners) ignoreSignals(runner);
   const isHandled = process.listenerCount(signal) > 0;
   Promise.allSettled(runners.map(runner => runner.stop())).then(() => {
-    if (!isHandled) process.kill(process.pid, signal);
+    if (!isHandled) closeArchivesAndRaise(signal);
   });
 }
 

@@ -116,6 +116,21 @@ test('commits without the archive are reported and repaired, and an exit flushes
   deepEqual(restored(path.join(folder, 'backups')), [1, 2]);
 });
 
+test('a signal that stops a job runner closes the archive', () => {
+  const closeToo = `process.prependOnceListener('SIGTERM', () => archive.closeAsync())`;
+  for (const [signal, code] of [['SIGTERM', ''], ['SIGINT', ''], ['SIGTERM', closeToo]]) {
+    const folder = newFolder(), ended = runNode(['-e', `${PRELUDE}
+      const archive = Database.openArchive('db', 'backups', { interval: 3600000 });
+      const db = new Database('db');
+      db.jobs.start({});
+      db.exec('CREATE TABLE t(n); INSERT INTO t VALUES (1)');
+      ${code};
+      process.kill(process.pid, '${signal}');`], folder);
+    deepEqual([ended.signal, ended.stderr, ended.error], [signal, '', undefined]);
+    deepEqual(restored(path.join(folder, 'backups')), [1]);
+  }
+});
+
 test('a worker takes over the archive from a killed writer', async t => {
   const file = newPath(), folder = newPath();
   insert(file, []);

@@ -5,6 +5,7 @@ import atexit
 import dataclasses
 import os
 import sys
+import threading
 import warnings
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
@@ -97,6 +98,7 @@ class Archive:
         self._hold: object = hold
         self._close_timeout = close_timeout
         self._pid = os.getpid()
+        self._closing = threading.RLock()
         _open_archives.add(self)
 
     def _held(self) -> object:
@@ -127,13 +129,25 @@ class Archive:
 
     def close(self) -> None:
         """Flush, and close even if that fails. Archiving ends with the last connection."""
-        hold, self._hold = self._hold, None
-        _open_archives.discard(self)
-        try:
-            if hold is not None and self._pid == os.getpid():
-                _native.archive_flush(hold, timeout_ms(self._close_timeout))
-        finally:
-            del hold  # a traceback would keep the file open
+        if self._pid != os.getpid():
+            self._hold = None
+            _open_archives.discard(self)
+            return
+        with self._closing:
+            hold, self._hold = self._hold, None
+            try:
+                if hold is not None:
+                    _native.archive_flush(hold, timeout_ms(self._close_timeout))
+            finally:
+                del hold  # a traceback would keep the file open
+                _open_archives.discard(self)
+
+    def _flush_unless_closed(self) -> None:
+        """Also waits for a close() in another thread."""
+        if self._pid == os.getpid():
+            with self._closing:
+                if self._hold is not None:
+                    self.flush(self._close_timeout)
 
     def __enter__(self) -> Self:
         return self
@@ -146,13 +160,20 @@ class Archive:
 _open_archives: set[Archive] = set()
 
 
-@atexit.register
-def _close_all() -> None:
+def _end_all(end: Callable[[Archive], None]) -> None:
     for archive in list(_open_archives):
         try:
-            archive.close()
+            end(archive)
         except Error as error:
-            print(f"sdb: the last commits are not archived: {error}", file=sys.stderr)
+            print(f"sdb: the last commits are not archived: {error}", file=sys.stderr, flush=True)
+
+
+def flush_archives() -> None:
+    """For an end by a signal, which skips atexit. They stay open, as other threads still run."""
+    _end_all(Archive._flush_unless_closed)
+
+
+atexit.register(_end_all, Archive.close)
 
 
 def open_archive(

@@ -11,9 +11,11 @@ import signal
 import threading
 import time
 from collections.abc import Callable, Mapping
+from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any, Self, TypeAlias
 
 from . import _native, _tasks
+from ._archive import flush_archives
 from ._connection import Connection
 from ._constants import SQLITE_BUSY
 from ._errors import Error, OperationalError, ProgrammingError
@@ -254,10 +256,10 @@ def _stop_all() -> None:
 
 
 def _stop_and_terminate() -> None:
-    try:
+    with ExitStack() as afterwards:
+        afterwards.callback(os.kill, os.getpid(), signal.SIGTERM)
+        afterwards.callback(flush_archives)
         _stop_all()
-    finally:
-        os.kill(os.getpid(), signal.SIGTERM)
 
 
 def _on_sigterm(number: int, frame: object) -> None:

@@ -29,6 +29,7 @@ import sdb
 import sdb.asyncio
 
 from . import _tasks
+from ._archive import flush_archives
 from ._connection import Path
 from ._gate import Gate
 from ._values import check_range
@@ -251,9 +252,11 @@ class Transactions:
 
     async def __call__(self, scope: _Message, receive: _Receive, send: _Send) -> None:
         async def close_and_send(message: _Message) -> None:
-            if message["type"].startswith("lifespan.shutdown") and (keeper := self._keeper):
-                self._keeper, self._has_keeper = None, False
-                await _close(keeper)
+            if message["type"].startswith("lifespan.shutdown"):
+                if keeper := self._keeper:
+                    self._keeper, self._has_keeper = None, False
+                    await _close(keeper)
+                await asyncio.to_thread(flush_archives)  # uvicorn then raises its signal again
             await send(message)
 
         if scope["type"] == "http":

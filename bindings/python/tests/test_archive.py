@@ -8,6 +8,7 @@ import os
 import pathlib
 import random
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -280,6 +281,48 @@ class WorkersTest(ArchiveCase):
                 sdb.connect("app.sdb", autocommit=True).execute("CREATE TABLE t AS SELECT 7 AS n")
             """], check=True, timeout=PATIENCE)
         self.assertEqual(self.restored(), [7])
+
+
+class SignalTest(ArchiveCase):
+    def terminated(self, program):
+        """The interval is so long that only a flush ships a commit."""
+        self.setUp()
+        self.insert()
+        ended = subprocess.run([sys.executable, "-B", "-c", f"""if True:
+            import asyncio, os, signal, time, sdb, sdb.fastapi
+            archive = sdb.open_archive("app.sdb", "backups/app", interval=3600, close_timeout=2)
+            db = sdb.connect("app.sdb", autocommit=True)
+            db.execute("INSERT INTO t VALUES (1)")
+            def work(job):
+                os.kill(os.getpid(), signal.SIGTERM)
+                while signal.getsignal(signal.SIGTERM) is not signal.SIG_DFL:
+                    time.sleep(0.01)
+                with job.transaction() as own:
+                    own.execute("INSERT INTO t VALUES (2)")
+            db.jobs.schedule("work", callback="work")
+            {program}
+            """], timeout=PATIENCE, capture_output=True, text=True)
+        self.assertEqual(ended.returncode, -signal.SIGTERM, ended.stderr)
+        return ended.stderr
+
+    def test_job_runner_flushes_after_its_jobs(self):
+        for then in "", "archive.close()":
+            self.assertEqual(self.terminated("db.jobs.start({'work': work}).wait();" + then), "")
+            self.assertEqual(self.restored(), [1, 2])
+
+    def test_outage_does_not_keep_the_process(self):
+        self.assertIn("not archived", self.terminated(
+            "os.rename('backups', 'away'); db.jobs.start({'work': work}).wait()"))
+
+    def test_middleware_flushes_before_the_server_raises_its_signal(self):
+        self.terminated("""
+            async def app(scope, receive, send):
+                await send({"type": "lifespan.shutdown.complete"})
+            async def send(message):
+                signal.raise_signal(signal.SIGTERM)
+            asyncio.run(sdb.fastapi.Transactions(app, "app.sdb")({"type": "lifespan"}, None, send))
+            """)
+        self.assertEqual(self.restored(), [1])
 
 
 class S3Test(ArchiveCase):
