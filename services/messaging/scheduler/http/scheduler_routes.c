@@ -59,8 +59,9 @@ struct job_command {
 static sdb_status describe_server_settings(const sdb_server *server, struct arena *arena,
                                            const char **out_text)
 {
+    const bool has_keys = sdb__setting_number(server, "sql.foreign_keys") != 0;
     struct job_settings settings = {
-        .pragmas.references = sdb__setting_number(server, "sql.foreign_keys") != 0};
+        .pragmas = {.references = has_keys, .has_set_references = has_keys}};
 
     for (unsigned i = 0; i < LEGACY_BEHAVIOR_COUNT; i++)
         settings.pragmas.legacy |= (uint64_t)sdb__setting_is_legacy(server, i) << i;

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/legacy/behaviors.h"
 #include "engine/text/text_writer.h"
@@ -13,8 +12,11 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/real_digits.h"
 
-#define NEEDS "needs="
-#define REPLACES "replaces="
+#define FUNCTION "function="
+#define COLLATION "collation="
+#define MODULE "module="
+#define KEYS_ON "foreign_keys"
+#define KEYS_OFF "no_foreign_keys"
 #define DIGITS "fp_digits="
 #define COMPATIBILITY "compatibility="
 
@@ -25,25 +27,23 @@ static const struct job_switch {
     const char *word;
     size_t offset;
 } job_switches[] = {
-    {"foreign_keys", AT(pragmas.references)},
     {"recursive_triggers", AT(pragmas.recursive_triggers)},
     {"case_sensitive_like", AT(pragmas.exact_like)},
     {"ignore_check_constraints", AT(pragmas.ignores_checks)},
     {"legacy_alter_table", AT(renames_alone)}};
 #undef AT
 
-/* Each word turns a feature off. A runner that has turned off a protective one keeps it off. */
+/* Each word turns a feature off. */
 static const struct job_feature {
     const char *word;
     sdb_feature feature;
-    bool is_protective;
 } job_features[] = {
-    {"no_triggers", SDB_FEATURE_TRIGGERS, true},
-    {"no_views", SDB_FEATURE_VIEWS, true},
-    {"no_trusted_schema", SDB_FEATURE_TRUSTED_SCHEMA, true},
-    {"no_foreign_key_actions", SDB_FEATURE_FOREIGN_KEY_ACTIONS, true},
-    {"no_quoted_strings", SDB_FEATURE_QUOTED_STRINGS, false},
-    {"sqlite_write_order", SDB_FEATURE_STANDARD_ORDER, false}};
+    {"no_triggers", SDB_FEATURE_TRIGGERS},
+    {"no_views", SDB_FEATURE_VIEWS},
+    {"no_trusted_schema", SDB_FEATURE_TRUSTED_SCHEMA},
+    {"no_foreign_key_actions", SDB_FEATURE_FOREIGN_KEY_ACTIONS},
+    {"no_quoted_strings", SDB_FEATURE_QUOTED_STRINGS},
+    {"sqlite_write_order", SDB_FEATURE_STANDARD_ORDER}};
 
 enum {
     JOB_SWITCHES = sizeof job_switches / sizeof *job_switches,
@@ -77,23 +77,6 @@ static bool read_setting_value(sdb_slice word, const char *key, char *out, size_
     return true;
 }
 
-static bool is_name_byte(char c)
-{
-    return ascii_is_alnum(c) || c == '_' || (unsigned char)c >= 0x80;
-}
-
-/* It also finds a name in a literal, or that of a column, so it never decides alone. */
-static bool sql_mentions(const char *job_sql, const char *name)
-{
-    const size_t size = strlen(name);
-
-    for (const char *at = job_sql; size && *at; at++)
-        if ((at == job_sql || !is_name_byte(at[-1])) && !ascii_ncasecmp(at, name, size) &&
-            !is_name_byte(at[size]))
-            return true;
-    return false;
-}
-
 /* ---- writing ------------------------------------------------------------------------------ */
 
 static void write_compatibility(struct text_writer *out, uint64_t set)
@@ -114,6 +97,8 @@ static void write_compatibility(struct text_writer *out, uint64_t set)
 
 static void write_job_settings(struct text_writer *out, const struct job_settings *settings)
 {
+    if (settings->pragmas.has_set_references)
+        sdb__write_format(out, " %s", settings->pragmas.references ? KEYS_ON : KEYS_OFF);
     for (size_t i = 0; i < JOB_SWITCHES; i++)
         if (*(const bool *)((const char *)settings + job_switches[i].offset))
             sdb__write_format(out, " %s", job_switches[i].word);
@@ -142,24 +127,13 @@ sdb_status sdb__job_settings_write(const struct job_settings *settings, struct a
     return finish_job_settings(&out, out_text);
 }
 
-static void write_defined_name(struct text_writer *out, const char *key, const char *name,
-                               const char *job_sql)
+static void write_defined_name(struct text_writer *out, const char *key, const char *name)
 {
-    if (!strchr(name, ' ') && strlen(name) < NAME_BYTES && sql_mentions(job_sql, name))
-        sdb__write_format(out, " %s%s", key, name);
+    if (!strchr(name, ' ') && strlen(name) < NAME_BYTES) sdb__write_format(out, " %s%s", key, name);
 }
 
-/* Each connection has its own counters of changes, however it implements their functions. */
-static bool replaces_builtin(const char *name)
-{
-    bool exists;
-
-    (void)sdb__function_find(NULL, name, 0, &exists);
-    return exists && sdb__name_compare(name, "changes") != 0 &&
-           sdb__name_compare(name, "total_changes") != 0;
-}
-
-static void write_defined_names(struct text_writer *out, const sdb_sql *sql, const char *job_sql)
+/* All of them, because a trigger, a view or an index may come to use any. */
+static void write_defined_names(struct text_writer *out, const sdb_sql *sql)
 {
     static const char collation[] = "collate ";
     const char *name;
@@ -168,15 +142,15 @@ static void write_defined_names(struct text_writer *out, const sdb_sql *sql, con
         if (f->removed) continue;
         name = f->own.name;
         if (!strncmp(name, collation, sizeof collation - 1))
-            write_defined_name(out, NEEDS, name + sizeof collation - 1, job_sql);
-        else if (sql_mentions(job_sql, name))
-            write_defined_name(out, replaces_builtin(name) ? REPLACES : NEEDS, name, job_sql);
+            write_defined_name(out, COLLATION, name + sizeof collation - 1);
+        else
+            write_defined_name(out, FUNCTION, name);
     }
     for (unsigned i = 0; sql->methods.registrations && (name = sdb__method_name(sql, i)); i++)
-        write_defined_name(out, NEEDS, name, job_sql);
+        if (sdb__method_is_registered(sql, name)) write_defined_name(out, MODULE, name);
 }
 
-sdb_status sdb__job_settings_describe(const sdb_sql *sql, const char *job_sql, struct arena *arena,
+sdb_status sdb__job_settings_describe(const sdb_sql *sql, struct arena *arena,
                                       const char **out_text)
 {
     struct job_settings settings = job_settings_of(sql);
@@ -185,7 +159,7 @@ sdb_status sdb__job_settings_describe(const sdb_sql *sql, const char *job_sql, s
     /* A client of a server, which cannot turn off checks, may have created the trigger. */
     if (sql->trigger_depth) settings.pragmas.ignores_checks = false;
     write_job_settings(&out, &settings);
-    write_defined_names(&out, sql, job_sql);
+    write_defined_names(&out, sql);
     return finish_job_settings(&out, out_text);
 }
 
@@ -208,6 +182,14 @@ static bool read_setting_word(sdb_slice word, struct job_settings *settings)
 {
     char value[COMPATIBILITY_BYTES];
 
+    if (is_setting_word(word, KEYS_ON) || is_setting_word(word, KEYS_OFF)) {
+        const bool runner_insists =
+            settings->pragmas.has_set_references && settings->pragmas.references;
+
+        settings->pragmas.references = runner_insists || is_setting_word(word, KEYS_ON);
+        settings->pragmas.has_set_references = true;
+        return true;
+    }
     for (size_t i = 0; i < JOB_SWITCHES; i++) {
         if (!is_setting_word(word, job_switches[i].word)) continue;
         *(bool *)((char *)settings + job_switches[i].offset) = true;
@@ -220,20 +202,13 @@ static bool read_setting_word(sdb_slice word, struct job_settings *settings)
     }
     if (read_setting_value(word, COMPATIBILITY, value, sizeof value))
         return sdb__legacy_parse("compatibility", value, &settings->pragmas.legacy) == SDB_OK;
-    return read_setting_value(word, NEEDS, value, NAME_BYTES) ||
-           read_setting_value(word, REPLACES, value, NAME_BYTES) || read_digits(word, settings);
+    return read_setting_value(word, FUNCTION, value, NAME_BYTES) ||
+           read_setting_value(word, COLLATION, value, NAME_BYTES) ||
+           read_setting_value(word, MODULE, value, NAME_BYTES) || read_digits(word, settings);
 }
 
 sdb_status sdb__job_settings_read(const char *text, struct job_settings *settings)
 {
-    for (size_t i = 0; i < JOB_SWITCHES; i++)
-        *(bool *)((char *)settings + job_switches[i].offset) = false;
-    for (size_t i = 0; i < JOB_FEATURES; i++)
-        if (!job_features[i].is_protective)
-            settings->pragmas.disabled &= ~(1u << job_features[i].feature);
-    settings->pragmas.has_set_references = true;
-    settings->pragmas.real_digits = 0;
-    settings->pragmas.legacy = 0;
     for (sdb_slice word; take_setting_word(&text, &word);)
         if (!read_setting_word(word, settings))
             return FAIL(SDB_INVALID, "this release does not know the setting %.*s",
@@ -254,39 +229,28 @@ void sdb__job_settings_apply(sdb_sql *sql, const struct job_settings *settings)
 
 /* ---- the program's own names -------------------------------------------------------------- */
 
-static bool defines_function(const sdb_sql *sql, const char *name)
+static bool lists_defined_name(const char *text, const char *key, const char *start)
 {
-    for (const struct own_function *f = sql->functions; f; f = f->next)
-        if (!f->removed && sdb__name_compare(f->own.name, name) == 0) return true;
+    char missing[NAME_BYTES], name[NAME_BYTES];
+
+    (void)snprintf(missing, sizeof missing, "%.*s", (int)strcspn(start, "; \n"), start);
+    for (sdb_slice word; take_setting_word(&text, &word);)
+        if (read_setting_value(word, key, name, sizeof name) && !sdb__name_compare(name, missing))
+            return true;
     return false;
 }
 
-sdb_status sdb__job_settings_check_replaced(const char *text, const sdb_sql *sql)
+bool sdb__job_settings_explain(const char *text, const char *error)
 {
-    char name[NAME_BYTES];
+    static const struct {
+        const char *message, *key;
+    } kinds[] = {{"no such function: ", FUNCTION}, {"no such collation sequence: ", COLLATION},
+                 {"no such module: ", MODULE}, {"no such table: ", MODULE}};
 
-    for (sdb_slice word; take_setting_word(&text, &word);)
-        if (read_setting_value(word, REPLACES, name, sizeof name) && !defines_function(sql, name))
-            return FAIL(SDB_INVALID, "the job needs the program's own %s()", name);
-    return SDB_OK;
-}
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+        const char *cause = strstr(error, kinds[i].message); /* it may follow a position */
 
-bool sdb__job_settings_explain(const char *text, const char *job_sql, const char *error)
-{
-    static const char *const kinds[] = {
-        "no such function: ", "no such collation sequence: ", "no such module: "};
-    const char *cause = strstr(error, "no such "); /* it may follow a position */
-    const char *start = cause ? strstr(cause, ": ") : NULL;
-    char missing[NAME_BYTES], name[NAME_BYTES];
-
-    if (!start) return false;
-    start += 2;
-    (void)snprintf(missing, sizeof missing, "%.*s", (int)strcspn(start, "; \n"), start);
-    for (sdb_slice word; take_setting_word(&text, &word);)
-        if (read_setting_value(word, NEEDS, name, sizeof name) && !sdb__name_compare(name, missing))
-            return true;
-    /* A name that is not in the job's SQL is in a trigger, a view, an index or a table. */
-    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
-        if (!strncmp(cause, kinds[i], strlen(kinds[i]))) return !sql_mentions(job_sql, missing);
+        if (cause) return lists_defined_name(text, kinds[i].key, cause + strlen(kinds[i].message));
+    }
     return false;
 }

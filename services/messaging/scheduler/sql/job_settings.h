@@ -24,17 +24,15 @@ static inline struct job_settings job_settings_of(const sdb_sql *sql)
 /* The text of the settings, in the arena. */
 sdb_status sdb__job_settings_write(const struct job_settings *settings, struct arena *arena,
                                    const char **out_text);
-/* The same for a connection, with the names that `job_sql` uses and that the program defined. */
-sdb_status sdb__job_settings_describe(const sdb_sql *sql, const char *job_sql, struct arena *arena,
+/* The same for a connection, with the names that the program has defined. */
+sdb_status sdb__job_settings_describe(const sdb_sql *sql, struct arena *arena,
                                       const char **out_text);
-/* Changes a runner's settings into the job's. SDB_INVALID: the text has an unknown word. */
+/* Lays the job's settings over a runner's. SDB_INVALID: the text has an unknown word. */
 sdb_status sdb__job_settings_read(const char *text, struct job_settings *settings);
 /* Outside a transaction. It changes nothing of the database, or of its other connections. */
 void sdb__job_settings_apply(sdb_sql *sql, const struct job_settings *settings);
 
-/* SDB_INVALID: the program had replaced a built-in function of the job's SQL, and `sql` has not. */
-sdb_status sdb__job_settings_check_replaced(const char *text, const sdb_sql *sql);
-/* Whether an error says that a name is missing which a program defines, and is not misspelled. */
-bool sdb__job_settings_explain(const char *text, const char *job_sql, const char *error);
+/* Whether an error says that a name is missing which the scheduling connection had defined. */
+bool sdb__job_settings_explain(const char *text, const char *error);
 
 #endif

@@ -150,8 +150,7 @@ static sdb_status adopt_settings(struct sql_attempt *attempt)
     TRY(sdb__job_transact(connection->db, NULL, SDB_TXN_READ, load_preview, attempt));
     const char *text = attempt->preview.settings;
 
-    attempt->is_left = text && (sdb__job_settings_read(text, &settings) != SDB_OK ||
-                                sdb__job_settings_check_replaced(text, connection->sql) != SDB_OK);
+    attempt->is_left = text && sdb__job_settings_read(text, &settings) != SDB_OK;
     if (attempt->is_left) return SDB_INVALID;
     sdb__job_settings_apply(connection->sql, &settings);
     return SDB_OK;
@@ -217,8 +216,7 @@ static sdb_status try_transaction(void *context, bool *out_again)
         (status == SDB_CONFLICT && check_job_connection(connection) == SDB_OK) ||
         (status == SDB_BUSY && (outcome == SDB_OK || sdb__turn_timeouts() != turn_timeouts));
     attempt->is_left = status == SDB_INVALID && attempt->is_claimed && attempt->job.settings &&
-                       sdb__job_settings_explain(attempt->job.settings, attempt->job.spec.target,
-                                                 sdb_errmsg());
+                       sdb__job_settings_explain(attempt->job.settings, sdb_errmsg());
     *out_again = attempt->is_postponed && !job_is_cancelled(connection) && !may_be_locked(attempt);
     return status;
 }

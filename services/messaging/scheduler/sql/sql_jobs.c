@@ -24,8 +24,7 @@ static sdb_status job_schedule(sdb_call *call)
     TRY(sdb__builtin_object(call, 1, &definition));
     TRY(sdb__job_from_json(definition, sdb__builtin_arena(call), &spec));
     if (spec.kind == SDB_JOB_SQL && spec.target)
-        TRY(sdb__job_settings_describe(sdb_call_sql(call), spec.target, sdb__builtin_arena(call),
-                                       &settings));
+        TRY(sdb__job_settings_describe(sdb_call_sql(call), sdb__builtin_arena(call), &settings));
     TRY(sdb__job_schedule_next(sdb__builtin_db(call), sdb__builtin_txn(call), name, &spec,
                                settings, &next_ms));
     if (next_ms) sdb_give_int(call, (int64_t)next_ms);

@@ -39,8 +39,8 @@ static void check_settings(const uint8_t *data, size_t size, struct arena *arena
     if (!text) return;
     memcpy(text, data, size);
     text[size] = '\0';
-    (void)sdb__job_settings_explain(text, text, "no such function: f");
-    (void)sdb__job_settings_explain("needs=f", text, text);
+    (void)sdb__job_settings_explain(text, "no such function: f");
+    (void)sdb__job_settings_explain("function=f", text);
     if (sdb__job_settings_read(text, &first) != SDB_OK ||
         sdb__job_settings_write(&first, arena, &written) != SDB_OK)
         return;

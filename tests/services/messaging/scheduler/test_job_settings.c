@@ -24,7 +24,7 @@ void sdb__db_set_clock(sdb_db *db, uint64_t (*clock)(void));
 static struct io *disk;
 static sdb_db *db;
 static sdb_sql *sql;
-static char answer[512], report[512], seven[] = "seven", unused[] = "unused";
+static char answer[512], report[512], seven[] = "seven", builtin[] = "abs";
 
 static int keep_answer(void *context, sdb_stmt *stmt)
 {
@@ -157,10 +157,25 @@ START_TEST(job_has_the_setting_of_its_scheduler)
 }
 END_TEST
 
-START_TEST(job_lacks_the_setting_of_its_runner)
+START_TEST(runner_supplies_what_the_scheduler_has_not_set)
 {
     schedule(cases[_i].job_sql);
     work(run_setup, cases[_i].setting);
+    ck_assert_str_eq(ask(LOGGED), cases[_i].with);
+}
+END_TEST
+
+START_TEST(setting_ends_with_its_job)
+{
+    sdb_sql *other;
+
+    OK(sdb_sql_open(db, NULL, &other));
+    OK(run_setup((void *)cases[_i].setting, other));
+    OK(run_setup((void *)"SELECT job_schedule('a', json_object('in', '0s', 'sql', 'SELECT 1'))",
+                 other));
+    sdb_sql_close(other);
+    schedule(cases[_i].job_sql);
+    work(NULL, NULL);
     ck_assert_str_eq(ask(STATE), "succeeded 1");
     ck_assert_str_eq(ask(LOGGED), cases[_i].without);
 }
@@ -232,14 +247,23 @@ static void replace_settings(const char *expected, const char *text)
     OK(sdb_put(NULL, kv_keyspace(db, JOB_KEYSPACE), SETTINGS_KEY, (sdb_slice){record, size}));
 }
 
+START_TEST(foreign_keys_are_on_if_either_connection_turns_them_on)
+{
+    ask("PRAGMA foreign_keys = OFF");
+    schedule(CASCADE);
+    replace_settings("no_foreign_keys", "no_foreign_keys");
+    work(run_setup, "PRAGMA foreign_keys = ON");
+    ck_assert_str_eq(ask(LOGGED), "0");
+}
+END_TEST
+
 START_TEST(job_with_an_unknown_setting_waits)
 {
     OK(define_seven(seven, sql));
-    OK(define_seven(unused, sql));
     (void)sdb_sql_feature(sql, SDB_FEATURE_QUOTED_STRINGS, 0);
     ask("PRAGMA foreign_keys = ON; PRAGMA fp_digits = 17; PRAGMA compatibility = '0.3'");
     schedule("SELECT seven(1)");
-    replace_settings("foreign_keys no_quoted_strings fp_digits=17 compatibility=0.3 needs=seven",
+    replace_settings("foreign_keys no_quoted_strings fp_digits=17 compatibility=0.3 function=seven",
                      "writable_schema");
     work(define_seven, "seven");
     ck_assert_str_eq(ask(STATE), "scheduled 0");
@@ -299,7 +323,6 @@ static const struct {
     {"seven", "", "INSERT INTO log VALUES (SEVEN(1))", "no such function: SEVEN"},
     {"seven", "CREATE TRIGGER t AFTER DELETE ON child BEGIN INSERT INTO log VALUES (seven(1)); END",
      "DELETE FROM child", "no such function: seven"},
-    {"abs", "", "INSERT INTO log VALUES (abs(1))", "the program's own abs()"},
     {"collate same", "", "INSERT INTO log SELECT 7 WHERE ''a'' = ''b'' COLLATE same",
      "no such collation sequence: same"}};
 
@@ -318,10 +341,23 @@ START_TEST(job_waits_for_a_runner_that_has_its_function)
 }
 END_TEST
 
-START_TEST(misspelled_function_fails_the_job)
+START_TEST(replaced_builtin_does_not_hold_up_the_job)
+{
+    OK(define_seven(builtin, sql));
+    schedule("INSERT INTO log VALUES (abs(-1)), (''abs'')");
+    work(NULL, NULL);
+    ck_assert_str_eq(ask(LOGGED), "1 abs");
+}
+END_TEST
+
+static const char *const mistakes[] = {"SELECT sevn(1)", "DELETE FROM child", "SELECT seven",
+                                       "SELECT * FROM seven"};
+
+START_TEST(name_that_the_scheduler_lacks_fails_the_job)
 {
     OK(define_seven(seven, sql));
-    schedule("SELECT sevn(1)");
+    ask("CREATE TRIGGER t AFTER DELETE ON child BEGIN SELECT sevn(1); END");
+    schedule(mistakes[_i]);
     work(NULL, NULL);
     ck_assert_str_eq(ask(STATE), "failed 1");
 }
@@ -348,7 +384,11 @@ int main(void)
     tcase_add_checked_fixture(all, set_up, tear_down);
     suite_add_tcase(suite, all);
     tcase_add_loop_test(all, job_has_the_setting_of_its_scheduler, 0, sizeof cases / sizeof *cases);
-    tcase_add_loop_test(all, job_lacks_the_setting_of_its_runner, 0, sizeof cases / sizeof *cases);
+    tcase_add_loop_test(all, runner_supplies_what_the_scheduler_has_not_set, 0,
+                        sizeof cases / sizeof *cases);
+    tcase_add_loop_test(all, setting_ends_with_its_job, 0, sizeof cases / sizeof *cases);
+    tcase_add_test(all, foreign_keys_are_on_if_either_connection_turns_them_on);
+    tcase_add_test(all, replaced_builtin_does_not_hold_up_the_job);
     tcase_add_test(all, job_without_settings_has_those_of_its_runner);
     tcase_add_test(all, job_that_a_job_schedules_inherits_its_settings);
     tcase_add_test(all, repeated_definition_updates_only_the_settings);
@@ -359,7 +399,8 @@ int main(void)
     tcase_add_loop_test(all, schema_is_untrusted_if_either_connection_says_so, 0, 2);
     tcase_add_loop_test(all, job_waits_for_a_runner_that_has_its_function, 0,
                         sizeof needs / sizeof *needs);
-    tcase_add_test(all, misspelled_function_fails_the_job);
+    tcase_add_loop_test(all, name_that_the_scheduler_lacks_fails_the_job, 0,
+                        sizeof mistakes / sizeof *mistakes);
     tcase_add_test(all, many_waiting_jobs_do_not_block_others);
     return suite_run(suite);
 }
