@@ -86,7 +86,7 @@ declare class Connection {
   queue(name: string, options: Database.QueueOptions & Text): Database.Queue<string>;
   queue(name: string, options?: Database.QueueOptions & Binary): Database.Queue;
   /** The database's scheduled jobs. */
-  readonly jobs: Database.Jobs;
+  jobs: Database.Jobs;
   /** Opens or creates a topic. Giving any setting replaces all of them. */
   topic(name: string, options: Database.TopicOptions & Text): Database.Topic<string>;
   topic(name: string, options?: Database.TopicOptions & Binary): Database.Topic;

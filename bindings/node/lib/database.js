@@ -339,6 +339,12 @@ class Database {
     return new Jobs(this, this[CONNECTION]);
   }
 
+  /** Programs may already use the name for a property of their own. */
+  set jobs(value) {
+    Object.defineProperty(this, 'jobs',
+      { value, writable: true, enumerable: true, configurable: true });
+  }
+
   /** @param {unknown} name @param {unknown} [options] */
   topic(name, options) {
     return new Topic(this[CONNECTION], name, options);

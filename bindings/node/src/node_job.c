@@ -15,6 +15,7 @@ static sdb_status open_job_runner(struct session *s, struct wire_reader *in)
     struct bridged_runner *runner;
 
     PROPAGATE(bridged_runner_open(s->db, take_string(in), s->is_cancelled, s, &runner));
+    s->runs_jobs = true;
     return slot_set(s, slot, runner, close_job_runner);
 }
 

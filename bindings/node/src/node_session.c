@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "index/kv/core/priority_yield.h"
 #include "services/messaging/queue/store/queue_watch.h"
 
 enum { SLOTS_MAX = 1 << 20, BATCH_BYTES = 32 * 1024, BACKGROUND_BATCH_BYTES = 192 * 1024 };
@@ -276,6 +277,8 @@ sdb_status callback_send(struct session *s, struct wire_reader *out_answer)
 
     put_tag(&s->callback, TAG_END);
     s->callback_count++;
+    /* The main thread cannot answer while a write of its own waits for this transaction. */
+    if (s->runs_jobs && !s->is_closing) sdb__txn_yield_priority(sdb_sql_txn(s->sql));
     if (!s->is_closing && !s->callback.bytes.is_short) answer = s->call_javascript(s);
     if (out_answer) *out_answer = wire_read(answer);
     if (s->callback.bytes.is_short) return out_of_memory();

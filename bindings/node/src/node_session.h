@@ -53,6 +53,7 @@ struct session {
     uint64_t callback_count;
     bool is_in_background;
     bool is_reader;      /* it was opened by bridge_open_reader */
+    bool runs_jobs;      /* the main thread makes synchronous calls beside its requests */
     bool is_published;   /* session_publish has been called */
     bool refuses_writes; /* the request has the kind WIRE_READ_ONLY */
     bool may_need_main;  /* later calls must not overtake the request yet */

@@ -82,6 +82,15 @@ for (const suffix of ['', 'Async']) {
   });
 }
 
+test('a program may use the new names for properties of its own', t => {
+  const db = open(t), queue = db.queue('jobs');
+  for (const name of ['jobs', 'middleware']) {
+    db[name] = queue;
+    equal(db[name], queue);
+  }
+  deepEqual(open(t).jobs.list(), []);
+});
+
 test('bad input is refused', t => {
   const db = open(t), callback = 'f';
   for (const job of [{}, { callback, sql: 'SELECT 1' }, { callback() {} }, { callback, in: 1 },
@@ -143,6 +152,16 @@ test('a SQL job blocks neither the event loop nor writers, and close() undoes it
   await runner.wait();
   const again = open(t, file);
   deepEqual([logged(again), outcomes(again), again.jobs.get('j').state], [[2], [], 'scheduled']);
+});
+
+test('a SQL job that calls JavaScript makes no writer wait, even after conflicts', async t => {
+  const db = openWithLog(t).exec('INSERT INTO log VALUES (0)'), other = open(t, db.name);
+  const add = other.prepare('UPDATE log SET value = value + 1');
+  // Each attempt loses to this write. With priority, each lease would outlast the one before.
+  let calls = 0;
+  db.function('disturb', () => ++calls > 40 ? 0 : add.run().changes);
+  db.jobs.schedule('j', { sql: 'UPDATE log SET value = value + 1000 + disturb()' });
+  deepEqual([await work(db), logged(db), outcomes(db)], [[], [1040], ['succeeded']]);
 });
 
 test('a failed function is rolled back and retried', async t => {

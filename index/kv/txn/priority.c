@@ -27,6 +27,7 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "engine/platform/futex.h"
+#include "index/kv/core/priority_yield.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/wait_observer.h"
@@ -229,6 +230,13 @@ bool sdb__priority_is_taken(sdb_db *db)
 bool sdb__txn_has_priority(const sdb_txn *txn)
 {
     return txn->priority_hold != 0;
+}
+
+void sdb__txn_yield_priority(sdb_txn *txn)
+{
+    if (!txn || !txn->priority_hold) return;
+    sdb__priority_release(txn->db, txn->priority_hold);
+    txn->priority_hold = 0;
 }
 
 sdb_status sdb__priority_before_begin(sdb_db *db)
