@@ -10,7 +10,7 @@ from concurrent.futures import Future, wait
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from . import _job_runner
+from . import _job_runner, _job_table
 from ._async_objects import Call, Proxy
 from ._errors import ProgrammingError
 from ._job_call import Attempt, Leased, Outcome
@@ -99,6 +99,10 @@ class _LoopCalls:
             if not timeout.expired():
                 raise
             raise TimeoutError("the job exceeded its timeout") from error
+        except asyncio.CancelledError as error:
+            if (task := asyncio.current_task()) and task.cancelling():
+                raise
+            raise RuntimeError("the job has awaited something that was cancelled") from error
 
 
 async def _in_thread(function: Callable[[], None]) -> None:
@@ -151,7 +155,7 @@ class Jobs(Proxy):
     __slots__ = ("_db",)
 
     def __init__(self, db: "Connection") -> None:
-        super().__init__(db._worker, db._target.jobs)
+        super().__init__(db._worker, _job_table.Jobs(db._target))
         self._db = db
 
     async def _start(

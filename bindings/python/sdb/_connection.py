@@ -11,6 +11,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar, overload
 
 from . import _cypher, _ddl, _errors, _frame_names, _frames, _native, _services, _storage, _tasks
 from ._blob import Blob
+from ._assignable import Assignable
 from ._bucket import Bucket
 from ._changes import ChangeStream
 from ._collection import Collection
@@ -589,7 +590,7 @@ class Connection(Defining):
         """Open or create a bucket of objects, and change the settings that are given."""
         return Bucket(self, name, versioning=versioning, storage=storage)
 
-    @property
+    @Assignable
     def jobs(self) -> Jobs:
         """The database's scheduled jobs."""
         return Jobs(self)

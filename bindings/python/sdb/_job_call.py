@@ -40,7 +40,10 @@ class Attempt:
         """Return the payload, parsed as JSON, or None if there is none."""
         return json.loads(self.payload) if self.payload else None
 
-    def _complete(self, db: Connection) -> None:
+    def _complete(self, connection: Any) -> None:
+        db = getattr(connection, "dbapi_connection", connection)  # of a pool's proxy
+        if not isinstance(db, Connection):
+            raise TypeError(f"complete() needs a connection of sdb, got {connection!r}")
         with db._hold():
             db._join()
             if not db.in_transaction:
@@ -65,6 +68,6 @@ class JobCall(Attempt):
             self.complete()
             yield self.db
 
-    def complete(self, db: Connection | None = None) -> None:
-        """Record the success in the open transaction of a connection to the job's database."""
+    def complete(self, db: Any = None) -> None:
+        """Record the success in the transaction of a connection, or of SQLAlchemy's proxy of it."""
         self._complete(db or self.db)

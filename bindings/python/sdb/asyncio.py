@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 import sdb
 
 from . import _frame_names, _tasks
+from ._assignable import Assignable
 from ._async_archive import Archive, list_archive, open_archive, restore_archive
 from ._async_jobs import JobCall, JobRunner, Jobs
 from ._async_objects import Call, Cursor, Proxy, Queue, check_row_factory, is_query
@@ -43,7 +44,7 @@ class Connection(Proxy):
         super().__init__(worker, target)
         self._job_runners: set[JobRunner] = set()
 
-    @property
+    @Assignable
     def jobs(self) -> Jobs:
         """The database's scheduled jobs."""
         return Jobs(self)

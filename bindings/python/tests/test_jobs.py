@@ -70,6 +70,16 @@ class SchedulingTest(JobTest):
         self.assertEqual([self.jobs.delete("j"), self.jobs.delete("j")], [True, False])
         self.assertIsNone(self.jobs.get("j"))
 
+    def test_program_may_use_the_name_for_its_own_attribute(self):
+        class Subclass(sdb.asyncio.Connection):
+            pass
+
+        queue = self.db.jobs = self.db.queue("jobs")
+        self.assertIs(self.db.jobs, queue)
+        other = Subclass(None, self.db)
+        other.jobs = queue
+        self.assertIs(other.jobs, queue)
+
     def test_bad_input(self):
         for error, options in [
             (TypeError, {}), (TypeError, {"sql": "SELECT 1", "queue": "q"}),
@@ -309,6 +319,18 @@ class AsyncTest(JobTest):
 
         self.run_with(main)
         self.assertEqual((self.logged(), self.outcomes()), ([1], ["succeeded"]))
+
+    def test_cancelled_child_task_fails_the_attempt(self):
+        async def run(job):
+            child = asyncio.create_task(asyncio.sleep(HOUR))
+            child.cancel()
+            await child
+
+        self.jobs.schedule("j", callback="f", max_attempts=2, retry=HOUR, max_retry=HOUR)
+        with self.assertLogs("sdb.jobs") as logs:
+            self.run_with(lambda db: db.jobs.work({"f": run}))
+        self.assertIn("was cancelled", logs.output[0])
+        self.assertEqual(self.outcomes(), ["failed"])
 
     def test_timeout_cancels_the_function(self):
         async def run(job):
