@@ -178,6 +178,21 @@ class FolderTest(ArchiveCase):
             archive.flush(PATIENCE)
             self.assertEqual(self.restored(), list(range(n + 1)))
 
+    def test_older_copy_of_the_folder_is_an_outage_until_the_next_open(self):
+        archive = self.open(interval=0.01, close_timeout=0.05)
+        shutil.copytree("backups", "older")
+        self.insert(1)
+        archive.flush()
+        os.rename("backups", "lost")
+        os.rename("older", "backups")
+        self.assertRaisesRegex(sdb.OperationalError, "older copy", archive.checkpoint)
+        self.insert(2)
+        self.wait_for(lambda: archive.status().error)
+        self.assertRaisesRegex(sdb.OperationalError, "older copy", archive.close)
+        with sdb.open_archive("app.sdb", "backups/app", replace=True):
+            self.insert(3)
+        self.assertEqual(self.restored(), [1, 2, 3])
+
     def test_commit_is_restored_from_the_newest_history_that_has_it(self):
         with sdb.open_archive("app.sdb", "backups/app") as archive:
             self.insert()

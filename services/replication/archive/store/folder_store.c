@@ -24,6 +24,7 @@
 #include "engine/io/backend.h"
 #include "index/kv/core/log_shipper.h"
 #include "services/replication/archive/store/archive_files.h"
+#include "services/replication/archive/store/archive_format.h"
 
 #define UPLOADS "/uploads"
 #define ID_PREFIX "id-"
@@ -271,6 +272,24 @@ static sdb_status abort_upload(struct object_store *base, const struct object_up
     return remove_file(store, path.text);
 }
 
+/* An older copy of the folder has its id file too, but a new object would follow a hole there. */
+static sdb_status check_predecessor(const struct folder_store *store, const char *key)
+{
+    struct archive_checkpoint object = {0};
+    char previous[ARCHIVE_KEY_BYTES];
+    struct file_path path;
+
+    if (!sdb__archive_parse_log_key(key, &object.sequence) &&
+        !sdb__archive_parse_checkpoint_key(key, &object))
+        return SDB_OK;
+    if (object.sequence <= 1) return SDB_OK;
+    sdb__archive_log_key(object.sequence - 1, previous);
+    TRY(key_path(store, previous, &path));
+    if (access(path.text, F_OK) == 0) return SDB_OK;
+    return FAIL(SDB_IO, "the archive's folder lacks the end of its log, as an older copy would: "
+                "%s: %s", path.text, strerror(errno));
+}
+
 static sdb_status commit_upload(struct object_store *base, const struct object_upload *upload,
                                 const struct object_etag *parts, size_t count,
                                 const struct object_cancel *cancel)
@@ -284,6 +303,8 @@ static sdb_status commit_upload(struct object_store *base, const struct object_u
     TRY(check_cancel(cancel));
     TRY(upload_path(store, upload->id, &from));
     TRY(key_path(store, upload->key, &to));
+    /* A fenced writer must find the fence, although the object before that may have expired. */
+    if (access(to.text, F_OK) != 0) TRY(check_predecessor(store, upload->key));
     TRY(create_parent(store, &to));
     const int error = (replaces ? rename : link)(from.text, to.text) == 0 ? 0 : errno;
 
