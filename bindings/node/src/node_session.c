@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "index/kv/core/priority_yield.h"
+#include "index/kv/core/priority.h"
 #include "services/messaging/queue/store/queue_watch.h"
 
 enum { SLOTS_MAX = 1 << 20, BATCH_BYTES = 32 * 1024, BACKGROUND_BATCH_BYTES = 192 * 1024 };

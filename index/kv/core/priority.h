@@ -88,6 +88,8 @@ SDB_MUST_USE sdb_status sdb__share_lock_at_once(sdb_db *db, unsigned timeout_ms)
 /* Whether any transaction has priority. */
 bool sdb__priority_is_taken(sdb_db *db);
 bool sdb__txn_has_priority(const sdb_txn *txn);
+/* For a transaction that is about to wait for a thread that may write. `txn` may be NULL. */
+void sdb__txn_yield_priority(sdb_txn *txn);
 /*
  * Sets whether the calling thread ignores priority, and returns the previous setting. It is for
  * threads that hold something that a transaction with priority may need.

@@ -27,7 +27,7 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "engine/platform/futex.h"
-#include "index/kv/core/priority_yield.h"
+#include "index/kv/core/priority.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/wait_observer.h"
