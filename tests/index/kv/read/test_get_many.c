@@ -134,7 +134,9 @@ static void create(int variant, struct io *disk)
 
 static void destroy(void)
 {
-    ck_assert_uint_eq(atomic_load(&db->pager->fetching), 0);
+    /* On a real file, merges read ahead in the background. A leaked fetch ends in a timeout. */
+    while (!io && atomic_load(&db->pager->fetching)) sdb__clock_sleep_ns(SDB_MS_NS);
+    if (io) ck_assert_uint_eq(atomic_load(&db->pager->fetching), 0);
     OK(sdb_close(db));
     if (io) sdb__io_free(io);
     else kv_folder_remove(&folder);
