@@ -1,20 +1,46 @@
 # SPDX-License-Identifier: Apache-2.0
 """A session of SQLAlchemy on a connection whose transaction something else controls."""
 
-import re
 from collections.abc import Callable
 from contextvars import ContextVar
 from typing import Any
 
-from sqlalchemy import create_engine, event, pool
+from sqlalchemy import create_engine, pool
 
 from ._async_objects import is_query
 from ._connection import Connection, block_savepoint
+from ._errors import ProgrammingError
+from ._native import Cursor
 from .sqlalchemy import Dialect
 
 _SAVEPOINT = "sdb_session"
-_WITH_WRITE = re.compile(r"\s*+with\b.*\b(?:into|update|delete)\b", re.I | re.S)
+# The objects that these return write through the connection itself, so using one begins.
+_MODELS = {"blobopen", "bucket", "collection", "cypher", "insert_arrow", "jobs", "keyspace",
+           "queue", "topic"}
 _lent: ContextVar["_Borrowed"] = ContextVar("sdb_lent")
+
+
+class _Cursor(Cursor):
+    """Calls `begin` before each statement, except for a query that only reads."""
+
+    begin: Callable[[], None]
+
+    def _writes(self, query: str) -> bool:
+        """executemany() prepares the statement, and refuses a read-only one. No rows, no run."""
+        try:
+            super().executemany(query, ())
+        except ProgrammingError:
+            return False  # if it has another cause, execute() raises it again
+        return True
+
+    def execute(self, sql: str, parameters: Any = (), /) -> "_Cursor":
+        if not is_query(sql) or self._writes(sql):
+            self.begin()
+        return super().execute(sql, parameters)
+
+    def executemany(self, sql: str, rows: Any, /) -> "_Cursor":
+        self.begin()
+        return super().executemany(sql, rows)
 
 
 class _Borrowed:
@@ -28,7 +54,20 @@ class _Borrowed:
         self._block: object = None  # the innermost of them
 
     def __getattr__(self, name: str) -> Any:
+        if name in _MODELS:
+            self.begin()
         return getattr(self._connection, name)
+
+    def cursor(self) -> Cursor:
+        cursor = self._connection.cursor(_Cursor)
+        cursor.begin = self.begin
+        return cursor
+
+    def execute(self, sql: str, parameters: Any = (), /) -> Cursor:
+        return self.cursor().execute(sql, parameters)
+
+    def executemany(self, sql: str, rows: Any, /) -> Cursor:
+        return self.cursor().executemany(sql, rows)
 
     def _set_managed(self, is_managed: bool) -> None:
         """The dialect calls this to begin. That is left to the first write."""
@@ -68,11 +107,6 @@ class _Borrowed:
         """Leave the connection to its owner."""
 
 
-def _begin_before_write(bind: Any, cursor: object, sql: str, *details: object) -> None:
-    if not is_query(sql) or _WITH_WRITE.match(sql):
-        bind.connection.begin()
-
-
 class Sessions:
     """Creates the sessions of one database. They share an engine, and so its compiled SQL."""
 
@@ -80,7 +114,6 @@ class Sessions:
         self._factory = factory
         self._engine = create_engine(
             f"{Dialect.driver}://", creator=lambda: _lent.get(), poolclass=pool.NullPool)
-        event.listen(self._engine, "before_cursor_execute", _begin_before_write)
 
     def open(self, connection: Connection) -> tuple[Any, Callable[[], None]]:
         """Return a session, and the function that closes it."""

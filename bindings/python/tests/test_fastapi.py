@@ -310,6 +310,33 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         self.assertEqual(await self.request("POST", "/steps"), 200, self.errors)
         self.assertEqual([n for n, in self.db.execute("SELECT n FROM t")], [1, 2, 3, 4])
 
+    @needs("sqlalchemy")
+    async def test_session_tells_writes_from_reads(self):
+        from sqlalchemy import exc, orm, text
+
+        def steps(session=Depends(sdb.fastapi.session), db=DB):
+            for write in (
+                lambda _: session.execute(text("SELECT queue_send('audit', 'x')")).all(),
+                lambda _: session.execute(text("--\nWITH x AS (SELECT 1) INSERT INTO t SELECT 0")),
+                lambda driver: driver.queue("audit").send("x"),
+                lambda driver: driver.execute("INSERT INTO t VALUES (0)"),
+                lambda driver: driver.executemany("INSERT INTO t VALUES (?)", [(0,)]),
+            ):
+                write(session.connection().connection)
+                session.rollback()
+            with session:
+                session.execute(text("WITH x AS (SELECT 'delete') SELECT * FROM x")).all()
+                self.assertRaises(exc.OperationalError, session.execute, text("SELECT missing"))
+                db.execute("INSERT INTO t VALUES (1)")
+            session.execute(text("SELECT queue_send('audit', 'kept')")).all()
+
+        self.db.execute("CREATE TABLE t(n INTEGER)")
+        self.app = await self.start(sessions=orm.Session)
+        self.app.post("/steps")(steps)
+        self.assertEqual(await self.request("POST", "/steps"), 200, self.errors)
+        self.assertEqual(self.db.execute("SELECT n FROM t").fetchall(), [(1,)])
+        self.assertEqual([message.body for message in self.db.queue("audit").peek()], [b"kept"])
+
     async def test_misuse_is_refused(self):
         self.app = FastAPI()
         self.app.post("/")(lambda db=DB: None)
