@@ -36,7 +36,7 @@ def current_task() -> Any:
 
 def _pool_variable(module: str, function: str, name: str) -> Any:
     """Return a local variable of the pool's function that has called this thread's work."""
-    frame: FrameType | None = sys._getframe(1)
+    frame: FrameType | None = sys._getframe(1) if module in sys.modules else None
     while frame:
         if frame.f_code.co_qualname == function and frame.f_globals.get("__name__") == module:
             return frame.f_locals.get(name)

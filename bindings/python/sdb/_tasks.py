@@ -11,7 +11,7 @@ from contextvars import Context, ContextVar
 from functools import partial, wraps
 from typing import Any, Generic, ParamSpec, TypeVar
 
-from ._callers import acts_for, is_current_work, pooled_block, running_loop
+from ._callers import acts_for, is_current_work, pooled_block, running_loop, served_task
 from ._callers import current_task as current_task
 from ._errors import ProgrammingError
 
@@ -129,15 +129,18 @@ class Scope:
         task = current_task()
         self.owner = Owner(task) if task else None
         self.has_waited = False  # for a message, which makes the block a worker loop
-        self._pooled = pooled_block(opener) if not task and is_current_work(opener) else None
+        self._spans_threads = not task and is_current_work(opener)
+        may_be_pooled = not task and (self._spans_threads or served_task())
+        self._pooled = pooled_block(opener) if may_be_pooled else None
         self._thread = threading.get_ident()
 
     def covers_caller(self) -> bool:
         if self.owner:
             return self.owner.is_own_task_or_thread() and self.owner.includes_caller()
-        if self._pooled:
+        is_same_thread = self._thread == threading.get_ident()
+        if self._pooled and (is_same_thread or self._spans_threads):
             return self._pooled.includes_caller(includes_unknown=True)
-        return self._thread == threading.get_ident()
+        return is_same_thread
 
 
 def is_async(function: object) -> bool:

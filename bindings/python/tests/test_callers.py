@@ -226,6 +226,16 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             await other
         self.assertEqual(self.jobs.stats().ready, 3)  # `with db:` began no transaction for its send
 
+    async def test_request_that_reuses_the_thread_stays_out_of_the_block(self):
+        async def send(body):
+            await self.in_pool(self.jobs.send, body)
+
+        manager = dependency(self.db, BLOCKS["with db"])
+        await self.in_pool(manager.__enter__)
+        await asyncio.create_task(send("kept"))
+        await self.in_pool(manager.__exit__, KeyError, None, None)
+        self.assertEqual([message.body for message in self.jobs.peek()], [b"kept"])
+
 
 class TaskTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
     async def test_thread_of_a_task_joins_its_transaction_block(self):
