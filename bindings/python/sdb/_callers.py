@@ -39,9 +39,19 @@ def _pool_variable(module: str, function: str, name: str) -> Any:
     frame: FrameType | None = sys._getframe(1) if module in sys.modules else None
     while frame:
         if frame.f_code.co_qualname == function and frame.f_globals.get("__name__") == module:
-            return frame.f_locals.get(name)
+            return _read_local(frame, name)
         frame = frame.f_back
     return None
+
+
+def _read_local(frame: FrameType, name: str) -> Any:
+    """Before 3.13, f_locals is a copy that stays on the frame, and keeps its values alive."""
+    variables = frame.f_locals
+    value = variables.get(name)
+    # If this runs within a trace or profile function, the copy is written back to the variables.
+    if sys.version_info < (3, 13) and not frame.f_trace and not sys.getprofile():
+        variables.clear()
+    return value
 
 
 def served_task() -> Any:

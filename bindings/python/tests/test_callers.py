@@ -2,14 +2,17 @@
 """Blocks whose work is done by other threads and tasks, as in the dependencies of a framework."""
 
 import asyncio
+import sys
 import threading
 import unittest
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, nullcontext
 from unittest import mock
 
 import sdb
 import sdb.asyncio
+from sdb._callers import _read_local
 from sdb._scheduler import Scheduler
 from support import DatabaseTest, in_threads, needs
 from test_sharing import WRITES, contents
@@ -48,6 +51,14 @@ class PoolTest(DatabaseTest):
                     self.assertEqual(contents(self.db), before)
                     self.call(2, manager.__exit__, error, None, None)
                     self.assertEqual(contents(self.db) == before, bool(error))
+
+    @unittest.skipIf(sys.gettrace() or sys.getprofile(), "a tracer needs the copy of the variables")
+    def test_reading_a_variable_of_a_worker_does_not_keep_it_alive(self):
+        future = threading.Event()
+        reference = weakref.ref(future)
+        self.assertIs(_read_local(sys._getframe(), "future"), future)
+        del future
+        self.assertIsNone(reference())
 
     def test_job_is_scheduled_only_if_the_block_commits(self):
         for name, error in ("undone", KeyError), ("kept", None):
