@@ -10,6 +10,7 @@ because a server can start one in the context of the previous one.
 import sys
 import threading
 import weakref
+from collections.abc import Iterator
 from contextvars import ContextVar
 from functools import partial
 from types import FrameType
@@ -18,6 +19,8 @@ from typing import Any
 _GENERATOR_FLAG = 0x20  # CO_GENERATOR; inspect is slow to import
 _POOL_MODULES = ("concurrent.futures.thread", "anyio.", "starlette.concurrency")
 _ANYIO_BACKEND = "anyio._backends._asyncio"
+# These are closures over `outer`, the future that their function returns.
+_FORWARDING_CALLBACKS = ("gather.<locals>._done_callback", "shield.<locals>._inner_done_callback")
 
 # AnyIO gives each call in a worker thread its own context, so this lasts for one call.
 _served: ContextVar["weakref.ref[Any] | None"] = ContextVar("sdb_served", default=None)
@@ -105,8 +108,27 @@ class PooledBlock:
         if self._includes_descendants and (mark := _ancestor.get()) and mark() is self._task:
             return True
         if self._task and (task := served_task()):
-            return acts_for(task, self._task) or _is_in_task_group_of(task, self._task)
+            return any(waiter is self._task or _is_in_task_group_of(waiter, self._task)
+                       for waiter in _with_waiters(task))
         return includes_unknown or self._thread == threading.get_ident()
+
+
+def _with_waiters(future: Any) -> Iterator[Any]:
+    """Yield a task, and those that await it through gather(), shield() or wait_for().
+
+    Unlike with acts_for(), several of them can run at once for the same waiter.
+    """
+    if is_task := hasattr(future, "get_coro"):
+        yield future
+    if task := _task_in_wait_for(future):
+        yield from _with_waiters(task)
+    for callback, _ in future._callbacks or ():
+        if not is_task and hasattr(task := getattr(callback, "__self__", None), "get_coro"):
+            yield from _with_waiters(task)
+        elif getattr(callback, "__qualname__", None) in _FORWARDING_CALLBACKS:
+            cells = dict(zip(callback.__code__.co_freevars, callback.__closure__ or ()))
+            if "outer" in cells:
+                yield from _with_waiters(cells["outer"].cell_contents)
 
 
 def _is_in_task_group_of(task: Any, parent: Any) -> bool:

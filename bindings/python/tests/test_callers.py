@@ -247,6 +247,17 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         await self.in_pool(manager.__exit__, KeyError, None, None)
         self.assertEqual([message.body for message in self.jobs.peek()], [b"kept"])
 
+    async def test_calls_that_the_request_gathers_or_shields_join(self):
+        db = await asyncio.to_thread(self.connect, timeout=0)
+        jobs, manager = db.queue("jobs"), dependency(db, BLOCKS["transaction"])
+        await self.in_pool(manager.__enter__)
+        await asyncio.gather(self.in_pool(jobs.send, ""))
+        await asyncio.shield(self.in_pool(jobs.send, ""))
+        await asyncio.wait_for(asyncio.shield(asyncio.gather(self.in_pool(jobs.send, ""))), 60)
+        self.assertEqual(len(jobs.peek()), 3)
+        await self.in_pool(manager.__exit__, KeyError, None, None)
+        self.assertEqual(self.jobs.peek(), [])
+
 
 class TaskTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
     async def test_thread_of_a_task_joins_its_transaction_block(self):
