@@ -77,7 +77,11 @@ def current_work() -> Any:
 
 
 def is_current_work(work: "weakref.ref[Any] | None") -> bool:
-    return bool(work and (alive := work()) and alive is current_work())
+    """A middleware of Starlette runs the rest of its request in a task group."""
+    if not (work and (alive := work())):
+        return False
+    task = served_task()
+    return alive is current_work() or bool(task and _is_in_task_group_of(task, alive))
 
 
 def _mark_descendants(task: Any) -> None:

@@ -258,6 +258,20 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         await self.in_pool(manager.__exit__, KeyError, None, None)
         self.assertEqual(self.jobs.peek(), [])
 
+    async def test_connection_of_a_middleware_belongs_to_its_request(self):
+        import anyio
+
+        async def call_next():
+            manager = dependency(db, BLOCKS["with db"])
+            await self.in_pool(manager.__enter__)
+            db.queue("jobs").send("")
+            await self.in_pool(manager.__exit__, KeyError, None, None)
+
+        db = self.connect()
+        async with anyio.create_task_group() as group:
+            group.start_soon(call_next)
+        self.assertEqual(self.jobs.peek(), [])
+
 
 class TaskTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
     async def test_thread_of_a_task_joins_its_transaction_block(self):
