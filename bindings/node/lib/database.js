@@ -208,7 +208,7 @@ class Database {
   /** @param {unknown} [options] */
   middleware(options) {
     this[CONNECTION].checkOpen();
-    return middleware(this, this[CONNECTION].ownership, options);
+    return middleware(this, this[CONNECTION], options);
   }
 
   /** @param {unknown} name @param {unknown} options @param {unknown} [fn] */

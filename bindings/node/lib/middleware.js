@@ -8,7 +8,7 @@ const { SqliteError } = require('./errors');
 const { HeldReply } = require('./held-reply');
 
 /** @import { IncomingMessage, ServerResponse } from 'node:http' */
-/** @import { Ownership } from './ownership' */
+/** @import { Connection } from './connection' */
 /** @typedef {(error?: unknown) => void} Next */
 /** @typedef {import('./database').Database} Database */
 
@@ -17,6 +17,9 @@ const ROLL_BACK = Symbol('the request has failed');
 
 /** @param {IncomingMessage} request */
 const mayWrite = request => !SAFE_METHODS.includes(request.method ?? '');
+
+const stalledReply = () => new TypeError('a nested transactionAsync() is still open after the ' +
+  'reply has started, and the reply is held until it ends: reply after transactionAsync()');
 
 /** Express reads `status` and `headers` of an error. @param {unknown} error */
 function withStatus(error) {
@@ -31,16 +34,21 @@ class Exchange {
   hasFailed = false;
 
   /**
-   * @param {Database} db @param {Ownership} ownership @param {ServerResponse} response
+   * @param {Database} db @param {Connection} connection @param {ServerResponse} response
    * @param {Next} next
    */
-  async run(db, ownership, response, next) {
-    const disconnection = new AbortController(), abort = () => disconnection.abort();
+  async run(db, { ownership, timeout }, response, next) {
+    const controller = new AbortController();
+    let isDisconnected = false;
+    const abort = () => {
+      isDisconnected = true;
+      controller.abort();
+    };
     const reply = new HeldReply(response);
     response.once('close', abort);
     try {
       await db.transactionAsync(async () => {
-        const seal = ownership.sealer();
+        const seal = ownership.sealer(timeout, () => controller.abort(stalledReply()));
         const outcome = reply.hold(status => {
           const fails = status >= 400 || this.hasFailed;
           response.off('close', abort);
@@ -49,9 +57,9 @@ class Exchange {
         });
         next();
         if (await outcome) throw ROLL_BACK;
-      }, { signal: disconnection.signal });
+      }, { signal: controller.signal });
     } catch (error) {
-      if (error !== ROLL_BACK && !disconnection.signal.aborted) {
+      if (error !== ROLL_BACK && !isDisconnected) {
         return reply.replace(withStatus(error), next);
       }
     } finally {
@@ -61,8 +69,8 @@ class Exchange {
   }
 }
 
-/** @param {Database} db @param {Ownership} ownership @param {unknown} options */
-function middleware(db, ownership, options) {
+/** @param {Database} db @param {Connection} connection @param {unknown} options */
+function middleware(db, connection, options) {
   const given = check.options(options, ['when']);
   const when = check.synchronous(given.when ?? mayWrite, 'the option "when"');
   const open = exchanges.get(db) ?? new WeakMap();
@@ -76,7 +84,7 @@ function middleware(db, ownership, options) {
     const exchange = new Exchange();
     open.set(response, exchange);
     // A request can inherit the context of an earlier one on its socket.
-    db.outsideTransaction(() => exchange.run(db, ownership, response, next).catch(next));
+    db.outsideTransaction(() => exchange.run(db, connection, response, next).catch(next));
   }
 
   /**

@@ -88,12 +88,18 @@ class Ownership {
   /**
    * Returns a function that closes the caller's scope before the scope's own function has settled.
    * From then on, asynchronous calls wait for its end. If it is doomed, synchronous writes throw.
+   * @param {number} timeout For a scope inside it that is still open.
+   * @param {() => void} onTimeout Must abort the scope.
    * @returns {(isDoomed: boolean) => void}
    */
-  sealer() {
+  sealer(timeout, onTimeout) {
     const scope = this.#callerScope();
     return AsyncResource.bind((/** @type {boolean} */ isDoomed) => {
-      const isEnding = this.whenHeld(async () => { scope.isEnding = true; }, Infinity);
+      const end = async () => { scope.isEnding = true; };
+      const isEnding = this.whenHeld(end, timeout).catch(() => {
+        onTimeout();
+        return this.whenHeld(end, Infinity);
+      });
       scope.seal = { isDoomed, isEnding };
     });
   }

@@ -6,6 +6,8 @@ const { fork } = require('node:child_process');
 const { EventEmitter, once } = require('node:events');
 const fs = require('node:fs');
 const path = require('node:path');
+const { Readable } = require('node:stream');
+const { pipeline } = require('node:stream/promises');
 const { test } = require('node:test');
 const { CHUNKS, OUTCOMES, SCHEMA, createApp } = require('./counter-server');
 const { newFolder, newPath, open, randomSource, runNode, scalar } = require('./helpers');
@@ -130,6 +132,20 @@ test('a write in the same tick as the reply is stored or throws', async t => {
       deepEqual([query, response.status, outcome, changes], [query, status, ...expected]);
     }
   }
+});
+
+test('a nested transaction that awaits the reply fails its request', async t => {
+  t.mock.method(process, 'emitWarning', () => {});
+  const events = new EventEmitter();
+  const { stored, send } = await serve(t, (app, count, db) => {
+    app.post('/piped', (request, response) => db.transactionAsync(async () => {
+      await count(1);
+      await pipeline(Readable.from(['a', 'b']), response);
+    }).catch(error => events.emit('failed', error)));
+  }, 20);
+  const [response, [error]] = await Promise.all([send('/piped'), once(events, 'failed')]);
+  deepEqual([response.status, error.name], [500, 'TypeError']);
+  deepEqual([(await send('/ok/2')).status, stored()], [201, [2]]);
 });
 
 test('an error after the reply does not undo what the client was told', async t => {
