@@ -96,12 +96,16 @@ static void read_value(struct client *client, sdb_txn *txn, sdb_keyspace *keyspa
 
     if (!SUCCEEDS(client, sdb__get_part(txn, keyspace, key, 0, HEAD_BYTES, &bytes, &large))) return;
     memcpy(head, bytes.data, sizeof head);
+    const uint64_t size = large.size ? large.size : bytes.size;
     const size_t offset = large.size ? sim_below(large.size) : 0;
 
     if (!SUCCEEDS(client, sdb__get_part(txn, keyspace, key, offset, sim_scale(1, VALUE_MAX), &bytes,
                                         &large)))
         return;
-    check_range(client, head, offset, bytes);
+    if ((large.size ? large.size : bytes.size) != size)
+        sim_fail("%s: compressed value %" PRIu32 " changed its size", client->name, get_u32(head));
+    /* Any read may give the whole value, even if the one before it gave a part. */
+    check_range(client, head, large.size ? offset : 0, bytes);
     client_sleep(client, sim_scale(SIM_MS, SIM_SECOND));
     if (!SUCCEEDS(client, sdb_get(txn, keyspace, key, &bytes))) return;
     if (bytes.size < get_u32(head + 4))
