@@ -104,6 +104,7 @@ typedef struct connection {
     unsigned forks; /* module.forks when is_inherited was determined */
     unsigned long creator; /* the only thread that may use it, or 0 */
     bool is_inherited;
+    bool has_orphans;
     unsigned watchers; /* threads that wait for an event, without the lock */
     unsigned opening_readers; /* threads that use `db` without the lock (py_reader.c) */
     long long last_rowid;     /* for the cursors of its readers */
@@ -116,7 +117,6 @@ typedef struct connection {
     bool is_restricted; /* a callback is running that must not use the connection */
     futex handoff; /* 1 from a handoff until a waiter takes it */
 
-    bool has_orphans;
     struct resource *resources;
     PyObject *statements; /* the cache: SQL text to the capsule of a `struct statement` */
     int cache_size, detect_types, native_types, timeout_ms;
