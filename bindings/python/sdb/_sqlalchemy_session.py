@@ -121,9 +121,10 @@ class Sessions:
             with bind:
                 session.close()
 
-        token = _lent.set(_Borrowed(connection))
+        token = _lent.set(borrowed := _Borrowed(connection))
         try:
             bind = self._engine.connect()
+            borrowed.commit()  # what a "connect" listener has run is not the session's write
         finally:
             _lent.reset(token)
         session = self._factory(bind=bind)

@@ -337,6 +337,27 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         self.assertEqual(self.db.execute("SELECT n FROM t").fetchall(), [(1,)])
         self.assertEqual([message.body for message in self.db.queue("audit").peek()], [b"kept"])
 
+    @needs("sqlalchemy")
+    async def test_connect_listener_is_not_a_write_of_the_session(self):
+        from sqlalchemy import engine, event, orm, text
+
+        def configure(driver, _):
+            driver.cursor().execute("PRAGMA foreign_keys = ON")
+
+        def steps(session=Depends(sdb.fastapi.session), db=DB):
+            db.execute("INSERT INTO t VALUES (1)")
+            with session:
+                session.execute(text("SELECT * FROM t")).all()
+
+        event.listen(engine.Engine, "connect", configure)
+        self.addCleanup(event.remove, engine.Engine, "connect", configure)
+        self.db.execute("CREATE TABLE t(n INTEGER)")
+        self.app = await self.start(sessions=orm.Session)
+        self.app.post("/steps")(steps)
+        for _ in range(2):  # an engine rolls back after its first connection
+            self.assertEqual(await self.request("POST", "/steps"), 200, self.errors)
+        self.assertEqual(self.db.execute("SELECT n FROM t").fetchall(), [(1,), (1,)])
+
     async def test_misuse_is_refused(self):
         self.app = FastAPI()
         self.app.post("/")(lambda db=DB: None)
