@@ -14,6 +14,7 @@ const { HeldReply } = require('./held-reply');
 
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS'];
 const ROLL_BACK = Symbol('the request has failed');
+const NESTED_WAIT_MIN_MS = 1000; // a savepoint needs time to end, even if `timeout` is 0
 
 /** @param {IncomingMessage} request */
 const mayWrite = request => !SAFE_METHODS.includes(request.method ?? '');
@@ -48,7 +49,8 @@ class Exchange {
     response.once('close', abort);
     try {
       await db.transactionAsync(async () => {
-        const seal = ownership.sealer(timeout, () => controller.abort(stalledReply()));
+        const seal = ownership.sealer(Math.max(timeout, NESTED_WAIT_MIN_MS),
+          () => controller.abort(stalledReply()));
         const outcome = reply.hold(status => {
           const fails = status >= 400 || this.hasFailed;
           response.off('close', abort);
