@@ -77,11 +77,7 @@ def current_work() -> Any:
 
 
 def is_current_work(work: "weakref.ref[Any] | None") -> bool:
-    """A middleware of Starlette runs the rest of its request in a task group."""
-    if not (work and (alive := work())):
-        return False
-    task = served_task()
-    return alive is current_work() or bool(task and _is_in_task_group_of(task, alive))
+    return bool(work and (alive := work()) and alive is current_work())
 
 
 def _mark_descendants(task: Any) -> None:
@@ -104,6 +100,9 @@ class PooledBlock:
         self._includes_descendants = bool(self._task and has_own_connection)
         if self._includes_descendants:
             _mark_descendants(self._task)
+
+    def is_calling(self) -> bool:
+        return _is_calling(self._generator)
 
     def includes_caller(self, includes_unknown: bool) -> bool:
         """A caller whose request is unknown is always included in the thread that entered."""
@@ -131,8 +130,9 @@ def _with_waiters(future: Any) -> Iterator[Any]:
             yield from _with_waiters(task)
         elif getattr(callback, "__qualname__", None) in _FORWARDING_CALLBACKS:
             cells = dict(zip(callback.__code__.co_freevars, callback.__closure__ or ()))
-            if "outer" in cells:
-                yield from _with_waiters(cells["outer"].cell_contents)
+            # It is None while gather() is still adding its callbacks.
+            if "outer" in cells and (outer := cells["outer"].cell_contents):
+                yield from _with_waiters(outer)
 
 
 def _is_in_task_group_of(task: Any, parent: Any) -> bool:

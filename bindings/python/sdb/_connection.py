@@ -247,7 +247,8 @@ class Connection(Defining):
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
-        scope = self._scope()
+        scope = next((s for s in self._scopes[::-1] if s.is_in_calling_generator()
+                      or s.covers_caller()), None)
         if scope:
             self._scopes.remove(scope)
         elif self._scopes:  # a generator can leave its block in another task or thread

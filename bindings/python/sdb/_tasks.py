@@ -134,6 +134,9 @@ class Scope:
         self._pooled = pooled_block(opener) if may_be_pooled else None
         self._thread = threading.get_ident()
 
+    def is_in_calling_generator(self) -> bool:
+        return bool(self._pooled and self._pooled.is_calling())
+
     def covers_caller(self) -> bool:
         if self.owner:
             return self.owner.is_own_task_or_thread() and self.owner.includes_caller()

@@ -247,6 +247,27 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         await self.in_pool(manager.__exit__, KeyError, None, None)
         self.assertEqual([message.body for message in self.jobs.peek()], [b"kept"])
 
+    async def test_exit_in_another_thread_ends_only_its_own_block(self):
+        has_entered, has_left = asyncio.Event(), asyncio.Event()
+
+        async def rejected_request():
+            manager = dependency(db, BLOCKS["with db"])
+            await self.in_pool(manager.__enter__)
+            has_entered.set()
+            await has_left.wait()
+            await self.in_pool(jobs.send, "")
+            await self.in_pool(manager.__exit__, KeyError, None, None)
+
+        db = await asyncio.to_thread(self.connect)
+        jobs, first = db.queue("jobs"), dependency(db, BLOCKS["with db"])
+        await self.in_pool(first.__enter__)
+        second = asyncio.create_task(rejected_request())
+        await has_entered.wait()
+        await self.in_other_thread(first.__exit__, None, None, None)
+        has_left.set()
+        await second
+        self.assertEqual(self.jobs.peek(), [])
+
     async def test_calls_that_the_request_gathers_or_shields_join(self):
         db = await asyncio.to_thread(self.connect, timeout=0)
         jobs, manager = db.queue("jobs"), dependency(db, BLOCKS["transaction"])
@@ -256,20 +277,6 @@ class RequestTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         await asyncio.wait_for(asyncio.shield(asyncio.gather(self.in_pool(jobs.send, ""))), 60)
         self.assertEqual(len(jobs.peek()), 3)
         await self.in_pool(manager.__exit__, KeyError, None, None)
-        self.assertEqual(self.jobs.peek(), [])
-
-    async def test_connection_of_a_middleware_belongs_to_its_request(self):
-        import anyio
-
-        async def call_next():
-            manager = dependency(db, BLOCKS["with db"])
-            await self.in_pool(manager.__enter__)
-            db.queue("jobs").send("")
-            await self.in_pool(manager.__exit__, KeyError, None, None)
-
-        db = self.connect()
-        async with anyio.create_task_group() as group:
-            group.start_soon(call_next)
         self.assertEqual(self.jobs.peek(), [])
 
 
