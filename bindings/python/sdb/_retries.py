@@ -15,7 +15,7 @@ class Retries:
     def __init__(self, timeout: Duration | None) -> None:
         self.locks = False  # whether the next attempt takes the write lock
         self._timeout_ms = -1 if timeout is None else milliseconds(timeout)
-        self._first_begun = self._begun = time.monotonic_ns()
+        self._first_begun = self._begun = time.monotonic()
         self._conflicts = self._longest_ms = 0
 
     def attempt(
@@ -34,16 +34,16 @@ class Retries:
                 stack.enter_context(block)
             finally:
                 request_priority(0, 0)
-            self._begun = time.monotonic_ns()
+            self._begun = time.monotonic()
             yield
 
     def pause_after(self, conflict: Exception) -> float:
         """Return the seconds until the next attempt, or raise the conflict after the timeout."""
-        now = time.monotonic_ns()
+        now = time.monotonic()
         self._conflicts += 1
-        self._longest_ms = max(self._longest_ms, (now - self._begun) // 1_000_000)
+        self._longest_ms = max(self._longest_ms, int((now - self._begun) * 1000))
         decision = _native.after_conflict(
-            self._conflicts, now - self._first_begun, self._timeout_ms)
+            self._conflicts, int((now - self._first_begun) * 1e9), self._timeout_ms)
         if decision is None:
             raise conflict
         self.locks, pause = decision

@@ -104,7 +104,7 @@ class TransactionTest(DatabaseTest):
 
         self.db.executescript("INSERT INTO t VALUES (1, '')")
         retries, thread = Retries(None), threading.Thread(target=write)
-        retries._begun -= 3600 * 10**9
+        retries._begun -= 3600
         retries.pause_after(sdb.ConflictError())
         with retries.attempt(self.db.transaction(), self.db._request_priority):
             thread.start()
