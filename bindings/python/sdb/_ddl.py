@@ -12,6 +12,10 @@ _TOKEN = re.compile(
 _CALL = re.compile(r"\s*\(")
 
 
+def quote(name: str) -> str:
+    return '"' + name.replace('"', '""') + '"'
+
+
 def _outer_tokens(sql: str) -> Iterator[re.Match[str]]:
     """Yield the tokens outside parentheses, and the outermost parentheses themselves."""
     depth = 0
@@ -98,6 +102,5 @@ def columns_in(sql: str, columns: Iterable[str]) -> list[str]:
 def rename_columns(sql: str, names: Mapping[str, str]) -> str:
     """Return a list of expressions with the new names of columns."""
     for token, column in reversed(list(_column_tokens(sql, names))):
-        quoted = '"' + names[column].replace('"', '""') + '"'
-        sql = sql[: token.start()] + quoted + sql[token.end() :]
+        sql = sql[: token.start()] + quote(names[column]) + sql[token.end() :]
     return sql

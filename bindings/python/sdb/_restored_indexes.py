@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from . import _ddl
+from ._ddl import quote
 from ._search_index import Definition, warn_of_drop
 
 MARK = "/* restored after a rebuild */"
@@ -18,13 +19,9 @@ MAY_CONFLICT = re.compile(r"(?:\s|--[^\n]*|/\*.*?\*/)*+(?:CREATE\s+INDEX|ALTER\s
                           re.DOTALL | re.IGNORECASE)
 
 
-def _quote(name: str) -> str:
-    return '"' + name.replace('"', '""') + '"'
-
-
 def restored(cursor: Any, schema: str | None, table: str) -> dict[str, Definition]:
     """Return the marked indexes of a table by name."""
-    cursor.execute(f"SELECT name, tbl_name, sql FROM {_quote(schema or 'main')}.sqlite_master "
+    cursor.execute(f"SELECT name, tbl_name, sql FROM {quote(schema or 'main')}.sqlite_master "
                    "WHERE type = 'index' AND sql IS NOT NULL")
     return {name: definition for name, owner, sql in cursor.fetchall()
             if owner.lower() == table.lower() and MARK in sql
@@ -61,7 +58,7 @@ def making_way(cursor: Any, sql: str) -> Iterator[None]:
     cursor.execute("SAVEPOINT sdb_restored_index")
     try:
         for name in dropped:
-            cursor.execute(f"DROP INDEX {_quote(schema)}.{_quote(name)}")
+            cursor.execute(f"DROP INDEX {quote(schema)}.{quote(name)}")
         yield
         if column:
             for name, index in dropped.items():

@@ -7,6 +7,7 @@ from typing import Any
 from django.db.backends.sqlite3 import schema
 from django.db.backends.utils import strip_quotes
 
+from .._ddl import quote
 from .._restored_indexes import MARK
 from .._search_index import Definition, warn_of_drop
 from .indexes import CREATE_INDEX, SearchIndex
@@ -48,7 +49,7 @@ class DatabaseSchemaEditor(schema.DatabaseSchemaEditor):
         super()._remake_table(model, create_field, delete_field, alter_fields)
 
         for name, definition in restored.items():
-            quoted = '"' + name.replace('"', '""') + '"'
+            quoted = quote(name)
             if name in declared:  # as an ordinary index, which stands for this one in the state
                 self.execute(f"DROP INDEX {quoted}", None)
             marked = definition._replace(keys=f"{MARK} {definition.keys}")
