@@ -48,4 +48,7 @@ function errorOf(code, message) {
   return new SqliteError(message, detail ? `SQLITE_${primary}_${detail}` : `SQLITE_${primary}`);
 }
 
-module.exports = { NEEDS_MAIN, SqliteError, errorOf, rolledBack };
+/** @param {unknown} error @returns {error is SqliteError} for a lock's timeout or a conflict */
+const isBusy = error => error instanceof SqliteError && error.code.startsWith('SQLITE_BUSY');
+
+module.exports = { NEEDS_MAIN, SqliteError, errorOf, isBusy, rolledBack };

@@ -8,7 +8,7 @@
 
 const { closeArchivesAndRaise } = require('./archive');
 const check = require('./check');
-const { SqliteError } = require('./errors');
+const { isBusy } = require('./errors');
 const { JobCall, Outcome, readLeased } = require('./job-call');
 const { Op } = require('./native');
 const { reader } = require('./wire');
@@ -176,8 +176,7 @@ class JobLoop {
       try {
         return await this.#clone.callAsync(Op.recordJob, [lease, this.#outcome, this.#message]);
       } catch (error) {
-        const isBusy = error instanceof SqliteError && error.code.startsWith('SQLITE_BUSY');
-        if (!isBusy || Date.now() >= deadline.getTime()) throw error;
+        if (!isBusy(error) || Date.now() >= deadline.getTime()) throw error;
         await this.#pause(WAIT_MS);
       }
     }

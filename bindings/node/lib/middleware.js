@@ -4,7 +4,7 @@
 'use strict';
 
 const check = require('./check');
-const { SqliteError } = require('./errors');
+const { isBusy } = require('./errors');
 const { HeldReply } = require('./held-reply');
 
 /** @import { IncomingMessage, ServerResponse } from 'node:http' */
@@ -24,8 +24,8 @@ const stalledReply = () => new TypeError('a nested transactionAsync() is still o
 
 /** Express reads `status` and `headers` of an error. @param {unknown} error */
 function withStatus(error) {
-  const isBusy = error instanceof SqliteError && error.code.startsWith('SQLITE_BUSY');
-  return isBusy ? Object.assign(error, { status: 503, headers: { 'Retry-After': '1' } }) : error;
+  if (!isBusy(error)) return error;
+  return Object.assign(error, { status: 503, headers: { 'Retry-After': '1' } });
 }
 
 /** The requests that have a transaction. @type {WeakMap<Database, WeakMap<object, Exchange>>} */

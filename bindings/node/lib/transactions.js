@@ -2,7 +2,7 @@
 // Runs functions in transactions, and in savepoints if a transaction is open.
 'use strict';
 
-const { SqliteError, rolledBack } = require('./errors');
+const { isBusy, rolledBack } = require('./errors');
 const { Op } = require('./native');
 const { Statement } = require('./statement');
 const { callSynchronous, checkNotAsync } = require('./synchronous-call');
@@ -119,8 +119,7 @@ class Transactions {
         });
       } catch (error) {
         if (isRequesting) connection.call(Op.requestPriority, 0, 0); // BEGIN has failed
-        const isConflict = error instanceof SqliteError && error.code.startsWith('SQLITE_BUSY');
-        if (!isConflict || isNested) throw error;
+        if (!isBusy(error) || isNested) throw error;
         longest = Math.max(longest, performance.now() - begun);
         const spentUs = Math.floor((performance.now() - firstBegun) * 1000);
         const decision = connection.call(Op.afterConflict, attempt + 1, spentUs, timeout ?? null);
