@@ -157,8 +157,8 @@ static void after_yield(void *cluster, sdb_status status)
 }
 
 /*
- * If nobody could forward to its predecessor either, a leader stays, because the fault is not its
- * own. A verdict needs several checks in a row, since followers first probe a new leader.
+ * A leader does not hand over if no follower could forward to the previous leader either. It acts
+ * only after several checks in a row, since followers first probe a new leader.
  */
 static void check_reachability(void *context)
 {

@@ -136,8 +136,8 @@ static sdb_status restore_removed(struct mq *mq, const struct undo_item *item)
 }
 
 /*
- * Nobody has the receipt, so a dead letter of this delivery is one whose lease has ended. A message
- * that was deleted or has been delivered again needs nothing.
+ * No consumer has the receipt, so this delivery is a dead letter only if its lease has ended. A
+ * message that was deleted or has been delivered again needs nothing.
  */
 static sdb_status restore_leased(struct mq *mq, struct mq_record *before)
 {
