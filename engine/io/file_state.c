@@ -14,6 +14,7 @@
 #include <xxhash.h>
 
 #include "engine/io/backend.h"
+#include "engine/platform/os.h"
 
 enum { SECTOR_BYTES = 512, HASH_BITS = 20 };
 
@@ -83,7 +84,7 @@ struct file_state sdb__io_file_state(const struct io_file *file)
     const uint64_t min_bytes = atomic_load(&file->min_bytes);
     struct stat about;
 
-    if (fstat(posix_fd(file), &about) != 0) return (struct file_state){false, false};
+    if (sdb__os_examine(posix_fd(file), &about) != 0) return (struct file_state){false, false};
     return (struct file_state){
         .is_truncated = (uint64_t)about.st_size < min_bytes &&
                         atomic_load(&file->truncations) == truncations,

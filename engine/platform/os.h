@@ -66,13 +66,22 @@ enum { OS_USAGE_BLOCK_BYTES = 512 };
 #endif
 
 /*
- * OS_IS_WINDOWS: paths have drives and backslashes, and access lists take the place of modes.
+ * OS_IS_WINDOWS: paths have drives and backslashes. It is for this header and for tests.
+ * OS_VFS: the names of SQLite's file systems here: the default, and two variants.
  * OS_TERMINAL: the path from which the user's typing can be read.
+ * OS_PAGER: the command that shows text page by page.
+ * OS_QUOTE, OS_QUOTE_ESCAPE: what quotes a word for the system's shell, and precedes a quote in it.
  * os_wchar: a code point, as wcwidth takes it.
  */
 #ifdef _WIN32
 enum { OS_IS_WINDOWS = 1 };
 #define OS_TERMINAL "//./CONIN$"
+#define OS_PAGER "more"
+#define OS_QUOTE '"'
+#define OS_QUOTE_ESCAPE "\""
+#define OS_VFS "win32"
+#define OS_VFS_VARIANT_1 "win32-longpath"
+#define OS_VFS_VARIANT_2 "win32-longpath-none"
 typedef uint32_t os_wchar;
 /*
  * Makes a path absolute, with forward slashes. If it `follows_link`, a file that exists also gets
@@ -83,9 +92,27 @@ int sdb__os_normalize_path(char path[PATH_MAX], bool follows_link);
 void sdb__os_give_descriptor(int fd);
 /* The seconds by which the local time is ahead of UTC at that time. */
 long sdb__os_local_offset(time_t time);
+/*
+ * Where access lists take the place of modes, gives a new file that of `path` in the folder `from`,
+ * or of the file `from` if `path` is NULL. Call it before fchmod, which decides if this fails.
+ */
+void sdb__os_copy_access_list(int from, const char *path, int to);
+/* fstat without the owner and the permissions, which are slow to find. */
+int sdb__os_examine(int fd, struct stat *out);
+/* atexit, where other threads still run at that time. */
+#define os_at_exit(function) (void)(function)
 #else
 enum { OS_IS_WINDOWS = 0 };
 #define OS_TERMINAL "/dev/tty"
+#define OS_PAGER "less -FSX"
+#define OS_QUOTE '\''
+#define OS_QUOTE_ESCAPE "'\\'"
+#define OS_VFS "unix"
+#define OS_VFS_VARIANT_1 "unix-excl"
+#define OS_VFS_VARIANT_2 "unix-dotfile"
+#define sdb__os_copy_access_list(from, path, to) (void)(to)
+#define sdb__os_examine fstat
+#define os_at_exit(function) (void)atexit(function)
 typedef wchar_t os_wchar;
 #define sdb__os_normalize_path(path, follows_link) 0
 #define sdb__os_give_descriptor(fd) (void)(fd)
@@ -112,6 +139,15 @@ static inline bool os_is_absolute(const char *path)
 static inline bool os_is_root(const char *path, size_t size)
 {
     return size == 1 || (OS_IS_WINDOWS && size == 3 && path[1] == ':');
+}
+
+/* The length of a path's first component. */
+static inline size_t os_name_size(const char *path)
+{
+    size_t size = 0;
+
+    while (path[size] && !os_is_separator(path[size])) size++;
+    return size;
 }
 
 /* The offset of a path's last component. */

@@ -18,6 +18,7 @@
 
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 #include "engine/text/uri_key.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/cache_size.h"
@@ -324,7 +325,7 @@ static unsigned count_attached(const struct sdb_sql *sql)
 /* Several read-only handles of one file can be open at once. */
 static bool is_same_database(const sdb_db *a, const sdb_db *b)
 {
-    return a == b || (sdb_is_readonly(b) && *sdb_path(b) == '/' &&
+    return a == b || (sdb_is_readonly(b) && os_is_absolute(sdb_path(b)) &&
                       strcmp(sdb_path(a), sdb_path(b)) == 0);
 }
 

@@ -33,7 +33,7 @@ char *shim_resolve_path(const char *path)
     char *resolved, target[PATH_MAX];
 
     /* One file must have one name, whatever letter case it is asked for in. */
-    if (OS_IS_WINDOWS && realpath(path, target)) return sqlite3_mprintf("%s", target);
+    if (realpath(path, target)) return sqlite3_mprintf("%s", target);
     resolved = resolve_folder(path);
     for (int links = 0; resolved && links < LINKS_MAX; links++) {
         const ssize_t size = readlink(resolved, target, sizeof target);

@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/sqlite3/shim_place.h"
 
 #include "engine/io/io_choice.h"
+#include "engine/platform/os.h"
 #include "engine/text/uri_key.h"
 #include "index/kv/core/above.h"
 
@@ -100,7 +101,7 @@ static bool has_link(char *path)
     bool found = false;
 
     for (char *end = path; *end && !found;) {
-        const char after = *(end += 1 + strcspn(end + 1, "/"));
+        const char after = *(end += 1 + os_name_size(end + 1));
 
         *end = '\0';
         found = lstat(path, &about) == 0 && S_ISLNK(about.st_mode);
@@ -135,7 +136,7 @@ int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, s
     place->must_exist = place->readonly || !(flags & SQLITE_OPEN_CREATE);
     place->may_skip_locks = sqlite3_uri_boolean(place->name, "immutable", 0) ||
                             sqlite3_uri_boolean(place->name, "nolock", 0) ||
-                            (vfs && strcmp(vfs, "unix-none") == 0);
+                            (vfs && strcmp(vfs, OS_VFS "-none") == 0);
     if (flags & SQLITE_OPEN_NOFOLLOW && !place->memory && has_link(place->name))
         return shim_fail(db, SQLITE_CANTOPEN_SYMLINK, sqlite3_errstr(SQLITE_CANTOPEN));
     return SQLITE_OK;

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/turns.h"
 #include "index/kv/core/txn_features.h"
@@ -649,7 +650,7 @@ int import_into(struct tool *tool, sdb_db **db, const struct args *args, const c
 static int name_after(const struct tool *tool, const struct args *args, struct bytebuf *out_path)
 {
     const char *source = args->operand[0].text, *format = args_text(args, OPTION_FORMAT);
-    const char *slash = strrchr(source, '/'), *dot = strrchr(slash ? slash : source, '.');
+    const char *dot = strrchr(source + os_name_offset(source), '.');
 
     if ((format ? rows_format_named(format) : rows_format_guess(source)) != FORMAT_SQLITE ||
         args_has(args, OPTION_TABLE))

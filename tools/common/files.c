@@ -11,6 +11,7 @@
 #include <sdb/s3.h>
 
 #include "engine/io/descriptor.h"
+#include "engine/platform/os.h"
 #include "index/kv/core/replace_lock.h"
 
 /* False for an in-memory database, which has no permissions to inherit. */
@@ -91,6 +92,7 @@ void tool_keep_access(int fd, const char *path)
 {
     struct stat model;
 
+    sdb__os_copy_access_list(AT_FDCWD, path, fd);
     if (stat(path, &model) == 0) (void)fchmod(fd, take_owner(fd, &model) | S_IRUSR | S_IWUSR);
 }
 
@@ -131,7 +133,10 @@ int tool_begin_file(const struct tool *tool, const char *target, bool force, cha
         free(part);
         return -1;
     }
-    if (replaces) set_allowed_mode(tool, fd, take_owner(fd, &old));
+    if (replaces) {
+        sdb__os_copy_access_list(AT_FDCWD, target, fd);
+        set_allowed_mode(tool, fd, take_owner(fd, &old));
+    }
     *out_part = part;
     return fd;
 }

@@ -74,10 +74,10 @@ int features_require(const struct tool *tool, const char *prefix, const char *na
 
 const char *transfer_format(const struct args *args, const char *path)
 {
-    const char *dot = strrchr(path, '.');
+    const char *dot = strrchr(path + os_name_offset(path), '.');
 
     if (args_has(args, OPTION_FORMAT)) return args_text(args, OPTION_FORMAT);
-    return dot && !strchr(dot, '/') ? dot + 1 : "";
+    return dot ? dot + 1 : "";
 }
 
 int features_require_transfer(const struct tool *tool, const struct args *args, const char *path)

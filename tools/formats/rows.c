@@ -17,6 +17,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/platform/os.h"
 #include "tools/common/encode.h"
 #include "tools/common/tool.h"
 #include "tools/formats/rows_text.h"
@@ -50,7 +51,7 @@ static enum rows_format format_of_extension(const char *extension)
 
 enum rows_format rows_format_guess(const char *path)
 {
-    const char *slash = strrchr(path, '/'), *base = slash ? slash : path;
+    const char *base = path + os_name_offset(path);
     const char *dot = strrchr(base, '.'), *end = dot;
     enum rows_format format;
     char inner[8];

@@ -5,6 +5,7 @@
 #include <sdb/db.h>
 #include <string.h>
 
+#include "engine/platform/os.h"
 #include "engine/text/percent.h"
 #include "tools/common/encode.h"
 
@@ -29,7 +30,7 @@ static const char *decode(const char *at, const char *ends, struct bytebuf *out)
 static const char *apply(const char *parameter, struct bytebuf *path, unsigned *flags)
 {
     static const char *const without_effect[] = {"mode=rwc", "immutable=0", "cache=shared",
-                                                 "cache=private", "nolock=0", "vfs=unix", ""};
+                                                 "cache=private", "nolock=0", ("vfs=" OS_VFS), ""};
 
     if (strcmp(parameter, "mode=ro") == 0 || strcmp(parameter, "immutable=1") == 0) {
         *flags |= SDB_OPEN_READONLY;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/legacy/behaviors.h"
+#include "engine/platform/os.h"
 #include "tools/shell/shell.h"
 
 enum { DEFAULT_MAX_ROWS = 40 };
@@ -129,7 +130,7 @@ static int choose_default_pager(struct shell *shell)
 {
     const char *command = getenv("PAGER");
 
-    if (!command || !*command) command = "less -FSX";
+    if (!command || !*command) command = OS_PAGER;
     if (strlen(command) >= sizeof shell->style.pager)
         return tool_fail(shell->tool, "$PAGER is longer than %zu bytes",
                          sizeof shell->style.pager - 1);

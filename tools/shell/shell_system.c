@@ -86,12 +86,12 @@ int shell_system_run(struct shell *shell, const struct args *args)
         bool needs_quotes = word->quoted && args->count > 1;
 
         if (i) bytebuf_add_byte(&command, ' ');
-        if (needs_quotes) bytebuf_add_byte(&command, '\'');
+        if (needs_quotes) bytebuf_add_byte(&command, OS_QUOTE);
         for (const char *at = word->text; *at; at++) {
-            if (needs_quotes && *at == '\'') bytebuf_add_text(&command, "'\\'");
+            if (needs_quotes && *at == OS_QUOTE) bytebuf_add_text(&command, OS_QUOTE_ESCAPE);
             bytebuf_add_byte(&command, *at);
         }
-        if (needs_quotes) bytebuf_add_byte(&command, '\'');
+        if (needs_quotes) bytebuf_add_byte(&command, OS_QUOTE);
     }
     bytebuf_add_byte(&command, '\n');
     tool_flush_output();

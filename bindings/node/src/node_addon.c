@@ -329,7 +329,7 @@ static void initialize_process(void)
 {
     dispatch_init();
     sdb__library_isolate_from_host();
-    if (!OS_IS_WINDOWS) (void)atexit(close_at_exit);
+    os_at_exit(close_at_exit);
 }
 
 static void unload(void *context)

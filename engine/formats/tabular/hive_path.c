@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
+#include "engine/platform/os.h"
 #include "engine/text/percent.h"
 
 static char *decode_folder_text(struct arena *arena, const char *from, const char *end)
@@ -24,7 +25,7 @@ static char *decode_folder_text(struct arena *arena, const char *from, const cha
 
 sdb_status sdb__hive_next(struct arena *arena, const char **at, struct hive_key *out)
 {
-    for (const char *from = *at, *end; (end = strchr(from, '/')) != NULL; from = end + 1) {
+    for (const char *from = *at, *end; *(end = from + os_name_size(from)); from = end + 1) {
         const char *equals = memchr(from, '=', (size_t)(end - from));
 
         if (!equals || equals == from) continue;
@@ -32,7 +33,7 @@ sdb_status sdb__hive_next(struct arena *arena, const char **at, struct hive_key 
         out->name = decode_folder_text(arena, from, equals);
         out->value = decode_folder_text(arena, equals + 1, end);
         if (!out->name || !out->value) return SDB_NOMEM;
-        if (ascii_ncasecmp(equals, "=NULL/", 6) == 0 ||
+        if ((end - equals == 5 && ascii_ncasecmp(equals, "=NULL", 5) == 0) ||
             strcmp(out->value, "__HIVE_DEFAULT_PARTITION__") == 0)
             out->value = NULL;
         return SDB_OK;

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 
 struct walk {
     const struct object_cancel *cancel;
@@ -78,7 +79,7 @@ static bool matches(const char *at, const char *end, const char *name)
 
 static bool is_any_folder(const char *pattern)
 {
-    return strncmp(pattern, "**", 2) == 0 && (pattern[2] == '/' || !pattern[2]);
+    return strncmp(pattern, "**", 2) == 0 && (os_is_separator(pattern[2]) || !pattern[2]);
 }
 
 static size_t count_slashes(const char *text)
@@ -133,7 +134,7 @@ static sdb_status visit(struct walk *w, size_t size, const char *name, const cha
     struct stat st;
 
     TRY(extend(w, &size, name, strlen(name)));
-    if (!is_recursive) return walk(w, size, pattern + strcspn(pattern, "/"), depth + 1);
+    if (!is_recursive) return walk(w, size, pattern + os_name_size(pattern), depth + 1);
     if (lstat(w->path, &st) != 0 || !S_ISDIR(st.st_mode)) return SDB_OK;
     TRY(extend(w, &size, "/", 1));
     return walk(w, size, pattern, depth + 1);
@@ -142,7 +143,7 @@ static sdb_status visit(struct walk *w, size_t size, const char *name, const cha
 static sdb_status list_folder(struct walk *w, size_t size, const char *pattern, bool is_recursive,
                               unsigned depth)
 {
-    const char *end = pattern + strcspn(pattern, "/");
+    const char *end = pattern + os_name_size(pattern);
     sdb_status status = SDB_OK;
     const struct dirent *entry;
     DIR *folder;
@@ -174,7 +175,7 @@ static sdb_status walk(struct walk *w, size_t size, const char *pattern, unsigne
 
     if (depth > GLOB_DEPTH_MAX)
         return FAIL(SDB_LIMIT, "folders are nested more than %d deep", GLOB_DEPTH_MAX);
-    while (literal && pattern[literal] && pattern[literal - 1] != '/') literal--;
+    while (literal && pattern[literal] && !os_is_separator(pattern[literal - 1])) literal--;
     TRY(extend(w, &size, pattern, literal));
     pattern += literal;
     if (!*pattern)
@@ -187,8 +188,9 @@ static sdb_status walk(struct walk *w, size_t size, const char *pattern, unsigne
 
 sdb_status sdb__glob_check(const char *pattern)
 {
-    const char *recursive = strstr(pattern, "**/");
+    const char *recursive = strstr(pattern, "**");
 
+    while (recursive && !os_is_separator(recursive[2])) recursive = strstr(recursive + 1, "**");
     /* A second one would find a file more than once. */
     if (recursive && strstr(recursive + 3, "**"))
         return FAIL(SDB_INVALID, "a pattern may contain ** only once");

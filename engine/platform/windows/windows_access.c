@@ -103,38 +103,42 @@ bool sdb__windows_has_own_access_list(HANDLE file)
     return control & SE_DACL_PROTECTED;
 }
 
-static int set_access_list(HANDLE file, SECURITY_INFORMATION inheritance, ACL *list)
+static int set_privacy(HANDLE file, bool is_private)
 {
     HANDLE writer = sdb__windows_reopen(file, READ_CONTROL | WRITE_DAC);
+    ACL empty;
     DWORD error;
 
     if (writer == INVALID_HANDLE_VALUE) return -1;
-    error = SetSecurityInfo(writer, SE_FILE_OBJECT, DACL_SECURITY_INFORMATION | inheritance, NULL,
-                            NULL, list, NULL);
+    (void)InitializeAcl(&empty, sizeof empty, ACL_REVISION);
+    error = SetSecurityInfo(writer, SE_FILE_OBJECT,
+                            DACL_SECURITY_INFORMATION |
+                                (is_private ? PROTECTED_DACL_SECURITY_INFORMATION
+                                            : UNPROTECTED_DACL_SECURITY_INFORMATION),
+                            NULL, NULL, is_private ? (ACL *)self.list : &empty, NULL);
     (void)CloseHandle(writer);
     SetLastError(error);
     return error ? sdb__windows_fail() : 0;
 }
 
-/* A file is either private, or has the access that its folder passes on. */
+/* A mode tells only whether a file is private or inherits. A list that agrees with it is kept. */
 int fchmod(int fd, mode_t mode)
 {
+    const bool is_private = !(mode & (S_IRWXG | S_IRWXO));
     HANDLE file = sdb__windows_handle(fd);
-    ACL empty;
 
     if (!sdb__windows_private()) return -1;
-    if (!(mode & (S_IRWXG | S_IRWXO)))
-        return set_access_list(file, PROTECTED_DACL_SECURITY_INFORMATION, (ACL *)self.list);
-    (void)InitializeAcl(&empty, sizeof empty, ACL_REVISION);
-    return set_access_list(file, UNPROTECTED_DACL_SECURITY_INFORMATION, &empty);
+    return sdb__windows_has_own_access_list(file) == is_private ? 0 : set_privacy(file, is_private);
 }
 
+/* This always replaces the list. */
 int chmod(const char *path, mode_t mode)
 {
-    const int fd = open(path, O_RDONLY);
+    const int fd = sdb__windows_private() ? open(path, O_RDONLY) : -1;
 
     if (fd < 0) return -1;
-    return fchmod(fd, mode) == 0 ? close(fd) : os_close_failed(fd);
+    return set_privacy(sdb__windows_handle(fd), !(mode & (S_IRWXG | S_IRWXO))) == 0
+               ? close(fd) : os_close_failed(fd);
 }
 
 int fchown(int fd, uid_t user, gid_t group)
@@ -143,28 +147,63 @@ int fchown(int fd, uid_t user, gid_t group)
     return user == (uid_t)-1 || user == geteuid() ? 0 : os_fail(EPERM);
 }
 
-/* Inherited entries become the copy's own, since its folder may pass on others. */
+/*
+ * Sets a list as it is, as when a file is moved: SetSecurityInfo would replace its inherited entries
+ * with those of the new folder. They stay marked as inherited, so they follow later changes.
+ */
+static bool set_list_verbatim(HANDLE file, ACL *list, SECURITY_DESCRIPTOR_CONTROL control)
+{
+    const SECURITY_DESCRIPTOR_CONTROL kept =
+        SE_DACL_PROTECTED | SE_DACL_AUTO_INHERITED | SE_DACL_AUTO_INHERIT_REQ;
+    SECURITY_DESCRIPTOR descriptor;
+
+    if (control & SE_DACL_AUTO_INHERITED) control |= SE_DACL_AUTO_INHERIT_REQ;
+    return InitializeSecurityDescriptor(&descriptor, SECURITY_DESCRIPTOR_REVISION) &&
+           SetSecurityDescriptorDacl(&descriptor, TRUE, list, FALSE) &&
+           SetSecurityDescriptorControl(&descriptor, kept, control & kept) &&
+           SetKernelObjectSecurity(file, DACL_SECURITY_INFORMATION, &descriptor);
+}
+
+/* The copy's creator gets full access too, since it must be able to reopen and delete the copy. */
+static int copy_list(HANDLE from, HANDLE writer)
+{
+    EXPLICIT_ACCESS_W creator = {FILE_ALL_ACCESS, GRANT_ACCESS, NO_INHERITANCE,
+                                 {.TrusteeForm = TRUSTEE_IS_SID, .ptstrName = own_sid()}};
+    PSECURITY_DESCRIPTOR descriptor = NULL;
+    SECURITY_DESCRIPTOR_CONTROL control = 0;
+    ACL *list = NULL, *widened = NULL;
+    DWORD error = GetSecurityInfo(from, SE_FILE_OBJECT, DACL_SECURITY_INFORMATION, NULL, NULL,
+                                  &list, NULL, &descriptor);
+
+    if (!error && list) { /* FAT has none */
+        (void)GetSecurityDescriptorControl(descriptor, &control, &(DWORD){0});
+        error = SetEntriesInAclW(1, &creator, list, &widened);
+        if (!error && !set_list_verbatim(writer, widened, control)) error = GetLastError();
+    }
+    (void)LocalFree(widened);
+    (void)LocalFree(descriptor);
+    SetLastError(error);
+    return error ? sdb__windows_fail() : 0;
+}
+
 int sdb__os_copy_attributes(int from, int to, void *scratch, size_t scratch_size)
 {
-    PSECURITY_DESCRIPTOR descriptor;
-    ACE_HEADER *entry;
-    ACL *list = NULL;
+    HANDLE writer = sdb__windows_private()
+                        ? sdb__windows_reopen(sdb__windows_handle(to), READ_CONTROL | WRITE_DAC)
+                        : INVALID_HANDLE_VALUE;
     int result;
 
     (void)scratch, (void)scratch_size;
-    SetLastError(GetSecurityInfo(sdb__windows_handle(from), SE_FILE_OBJECT,
-                                 DACL_SECURITY_INFORMATION, NULL, NULL, &list, NULL, &descriptor));
-    if (GetLastError()) return sdb__windows_fail();
-    for (DWORD i = 0; list && GetAce(list, i, (void **)&entry); i++)
-        entry->AceFlags &= (BYTE)~INHERITED_ACE;
-    result = list ? set_access_list(sdb__windows_handle(to), PROTECTED_DACL_SECURITY_INFORMATION,
-                                    list) : 0; /* FAT has none */
-    (void)LocalFree(descriptor);
+    if (writer == INVALID_HANDLE_VALUE) return -1;
+    result = copy_list(sdb__windows_handle(from), writer);
+    (void)CloseHandle(writer);
     return result;
 }
 
-mode_t umask(mode_t mask)
+void sdb__os_copy_access_list(int from, const char *path, int to)
 {
-    (void)mask;
-    return 0;
+    const int model = path ? openat(from, path, O_RDONLY) : from;
+
+    if (model >= 0) (void)sdb__os_copy_attributes(model, to, NULL, 0);
+    if (model >= 0 && path) (void)close(model);
 }

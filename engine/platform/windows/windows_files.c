@@ -116,6 +116,11 @@ int fstat(int fd, struct stat *out)
     return file == INVALID_HANDLE_VALUE ? os_fail(EBADF) : examine_with_owner(file, out);
 }
 
+int sdb__os_examine(int fd, struct stat *out)
+{
+    return examine(sdb__windows_handle(fd), out);
+}
+
 int fstatat(int folder, const char *path, struct stat *out, int flags)
 {
     wchar_t *wide = sdb__windows_path(folder, path);
@@ -209,6 +214,7 @@ int sdb__os_open(int folder, const char *path, int flags, mode_t mode)
     if (file == INVALID_HANDLE_VALUE || examine(file, &about) != 0) error = errno;
     else if (S_ISDIR(about.st_mode)) error = (flags & O_ACCMODE) == O_RDONLY ? 0 : EISDIR;
     else error = flags & O_DIRECTORY ? ENOTDIR : 0;
+    if (error == EINVAL && !path[os_name_offset(path)]) error = ENOTDIR; /* "file/" */
     if (error || !S_ISDIR(about.st_mode)) {
         free(wide);
         wide = NULL;

@@ -6,6 +6,7 @@
  *
  *     below 2^32        a range that lies wholly here keeps its place: it is one of SQLite's
  *     2^62 + pid        the byte by which a holder shows its process id
+ *     2^62 + 2^32 + id  a byte that only the thread with that id tries
  *     2^63 - 1          the guard
  *     2^63 + n          byte n of any other range
  *
@@ -18,6 +19,7 @@
 
 #define UNSHIFTED_END (UINT64_C(1) << 32)
 #define PID_BYTES (UINT64_C(1) << 62)
+#define THREAD_BYTES (PID_BYTES + (UINT64_C(1) << 32))
 #define SHIFT (UINT64_C(1) << 63)
 #define GUARD ((struct locked_range){SHIFT - 1, SHIFT, true})
 
@@ -69,8 +71,17 @@ static struct locked_range physical_range(const struct flock *range)
 
 /* ---- the guard ---------------------------------------------------------------------------- */
 
+/* Such a lock, which is how other programs imitate flock, covers the guard too. */
+static bool is_locked_whole(HANDLE file)
+{
+    const uint64_t byte = THREAD_BYTES + GetCurrentThreadId();
+
+    return conflicts(file, byte, byte + 1, true);
+}
+
 /*
  * It waits without a limit, because callers take a failure for a file system that has no locks.
+ * Under a lock on the whole file, the caller goes on without the guard, and meets that lock.
  * Processes on other machines could not reach the owner, so a network share is refused.
  */
 static struct description *take_guard(int fd)
@@ -87,6 +98,7 @@ static struct description *take_guard(int fd)
             errno = ENOLCK;
             break;
         }
+        if (is_locked_whole(file->handle)) return file;
         (void)(attempts < GUARD_YIELDS ? sched_yield() : usleep(GUARD_PAUSE_US));
     }
     ReleaseSRWLockExclusive(&file->mutex);

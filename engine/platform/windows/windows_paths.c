@@ -163,18 +163,13 @@ int sdb__os_normalize_path(char path[PATH_MAX], bool follows_link)
     return give_path(sdb__windows_path(AT_FDCWD, path), path, PATH_MAX) ? 0 : -1;
 }
 
-ssize_t readlinkat(int folder, const char *path, char *to, size_t capacity)
+ssize_t readlink(const char *path, char *to, size_t capacity)
 {
     struct stat about;
 
-    if (fstatat(folder, path, &about, AT_SYMLINK_NOFOLLOW) != 0) return -1;
+    if (lstat(path, &about) != 0) return -1;
     if (!S_ISLNK(about.st_mode)) return os_fail(EINVAL);
-    return give_path(resolve(folder, path), to, capacity) ? (ssize_t)strlen(to) : -1;
-}
-
-ssize_t readlink(const char *path, char *to, size_t capacity)
-{
-    return readlinkat(AT_FDCWD, path, to, capacity);
+    return give_path(resolve(AT_FDCWD, path), to, capacity) ? (ssize_t)strlen(to) : -1;
 }
 
 char *getcwd(char *to, size_t capacity)

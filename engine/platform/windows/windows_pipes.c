@@ -193,6 +193,14 @@ static void await_events(struct pollfd *fds, nfds_t count, DWORD timeout_ms, HAN
     for (nfds_t i = 0; i < begun; i++) cancel_request(pending[i], &requests[i]);
 }
 
+static bool has_lost_reader(int fd)
+{
+    HANDLE pipe = sdb__windows_handle(fd);
+
+    return GetFileType(pipe) == FILE_TYPE_PIPE && !WriteFile(pipe, "", 0, &(DWORD){0}, NULL) &&
+           (sdb__windows_fail(), errno == EPIPE);
+}
+
 /* It waits either for local sockets, or for the input of one other descriptor. */
 int poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 {
@@ -202,6 +210,8 @@ int poll(struct pollfd *fds, nfds_t count, int timeout_ms)
 
     if (count == 1 && fds->fd >= 0 && fds->events & POLLIN && !polled_pipe(fds))
         return fds->revents = (short)sdb__os_wait_readable(fds->fd, timeout_ms);
+    if (count == 1 && fds->events == POLLOUT && !polled_pipe(fds) && has_lost_reader(fds->fd))
+        return fds->revents = POLLERR, 1;
     if (ready || !timeout_ms) return ready;
     if (count > POLLED_MAX) return os_fail(EINVAL);
     event = CreateEventW(NULL, TRUE, FALSE, NULL);

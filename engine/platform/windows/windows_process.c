@@ -98,7 +98,9 @@ void *dlopen(const char *path, int flags)
                            : NULL;
 
     (void)flags;
-    if (!library)
+    if (!library && GetLastError() == ERROR_MOD_NOT_FOUND)
+        (void)snprintf(load_error, sizeof load_error, "the DLL, or one that it needs, is missing");
+    else if (!library)
         (void)snprintf(load_error, sizeof load_error, "Windows error %lu", GetLastError());
     free(wide);
     return library;
@@ -173,7 +175,10 @@ int posix_spawn(pid_t *out_pid, const char *path, const posix_spawn_file_actions
 
     (void)attributes, (void)variables;
     if (strcmp(path, "/bin/sh") != 0 || (argv[3] && argv[4])) return EOPNOTSUPP;
-    if (asprintf(&text, "cmd.exe /d /s /c \"%s\"", argv[2]) < 0) return ENOMEM;
+    size_t size = strlen(argv[2]);
+
+    if (size && argv[2][size - 1] == '\n') size--; /* it would be part of the last word */
+    if (asprintf(&text, "cmd.exe /d /s /c \"%.*s\"", (int)size, argv[2]) < 0) return ENOMEM;
     line = sdb__windows_wide(text);
     error = line ? start_command(line, files ? files->standard : own, out_pid) : errno;
     free(line);

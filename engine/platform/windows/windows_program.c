@@ -5,7 +5,7 @@
 #include <io.h>
 #include <utf8proc.h>
 
-enum { RUNTIME_BINARY = 0x8000, RUNTIME_FILES_MAX = 8192 };
+enum { RUNTIME_BINARY = 0x8000, RUNTIME_FILES_MAX = 8192, CONSOLE_BUFFER_BYTES = 65536 };
 
 /* ---- the start ---------------------------------------------------------------------------- */
 
@@ -37,6 +37,9 @@ int wmain(int argc, wchar_t **wide_argv)
         (void)SetConsoleMode(handle, mode | ENABLE_VIRTUAL_TERMINAL_PROCESSING);
         if (!first_code_page) first_code_page = GetConsoleOutputCP();
         (void)SetConsoleOutputCP(CP_UTF8);
+        /* The runtime has no line buffering, and would write a character's bytes one by one. */
+        if (fd == STDOUT_FILENO) (void)setvbuf(stdout, NULL, _IOFBF, CONSOLE_BUFFER_BYTES);
+        else (void)setvbuf(stderr, NULL, _IONBF, 0);
     }
     (void)_setmaxstdio(RUNTIME_FILES_MAX);
     (void)atexit(restore_console);
@@ -46,6 +49,7 @@ int wmain(int argc, wchar_t **wide_argv)
 /* ---- signals ------------------------------------------------------------------------------ */
 
 static struct sigaction actions[SIGINT + 1];
+static _Atomic unsigned console_events;
 
 /* It runs on a thread of its own. After SIGHUP, the system ends the process when it returns. */
 static BOOL WINAPI on_console_event(DWORD event)
@@ -56,6 +60,7 @@ static BOOL WINAPI on_console_event(DWORD event)
     if (action.sa_handler == SIG_DFL) return FALSE;
     if (action.sa_flags & SA_RESETHAND) actions[number].sa_handler = SIG_DFL;
     if (action.sa_handler != SIG_IGN) action.sa_handler(number);
+    console_events++;
     if (number == SIGHUP) Sleep(INFINITE); /* until the program exits, or its time is up */
     return TRUE;
 }
@@ -122,6 +127,21 @@ int wcwidth(uint32_t code_point)
 
 /* ---- streams ------------------------------------------------------------------------------ */
 
+/* Input that comes after a Ctrl-C is kept for the next call, so that it is not discarded. */
+static int console_byte(void)
+{
+    static int kept = EOF;
+    const unsigned events = console_events;
+    unsigned char byte = (unsigned char)kept;
+
+    if (kept != EOF) return kept = EOF, byte;
+    (void)fflush(stdout);
+    if (read(STDIN_FILENO, &byte, 1) != 1) return EOF;
+    if (console_events == events) return byte;
+    kept = byte;
+    return errno = EINTR, EOF;
+}
+
 /* stdio would read the console in its old code page. */
 ssize_t getline(char **line, size_t *capacity, FILE *stream)
 {
@@ -130,8 +150,7 @@ ssize_t getline(char **line, size_t *capacity, FILE *stream)
     char byte = 0;
 
     while (byte != '\n') {
-        const int next = !is_console                         ? getc(stream)
-                         : read(STDIN_FILENO, &byte, 1) == 1 ? (unsigned char)byte : EOF;
+        const int next = is_console ? console_byte() : getc(stream);
 
         if (next == EOF) break;
         if (!*line || size + 2 > *capacity) {

@@ -119,9 +119,11 @@ ssize_t sdb__windows_read_console(HANDLE console, char *to, size_t capacity)
             (void)ReadConsoleW(console, units + count, 1, &more, NULL);
         size = (size_t)WideCharToMultiByte(CP_UTF8, 0, units, (int)(count + more), text,
                                            sizeof text, NULL, NULL);
+        explicit_bzero(units, sizeof units);
         for (used = 0; used < size && text[used] == '\r';) used++;
     }
     for (; used < size && (given < capacity || text[used] == '\r'); used++)
         if (text[used] != '\r') to[given++] = text[used];
+    explicit_bzero(text, used); /* it may be a passphrase */
     return (ssize_t)given;
 }

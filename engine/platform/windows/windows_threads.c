@@ -5,6 +5,7 @@
 #include <process.h>
 
 enum { NS_PER_MS = 1000000, NS_PER_TICK = 100, HIGH_RESOLUTION_TIMER = 2 };
+enum { SHORT_WAIT_MS = 2, SHORT_WAIT_STEP_NS = 250000 };
 enum { SYSTEM_STACK_BYTES = 192 * 1024 }; /* for guard pages, and for the loader and other DLLs */
 
 /* ---- threads ------------------------------------------------------------------------------ */
@@ -179,14 +180,21 @@ bool sdb__os_cond_init(pthread_cond_t *cond)
     return pthread_cond_init(cond, NULL) == 0;
 }
 
+/* A timeout lasts until the system's next tick, up to 15.6 ms later, so a short wait polls. */
 static void sleep_on(pthread_cond_t *cond, pthread_mutex_t *mutex, DWORD timeout_ms)
 {
     const unsigned depth = mutex->depth;
+    SRWLOCK *lock = (SRWLOCK *)&mutex->lock;
 
     mutex->depth = 0;
     if (depth) mutex->owner = 0;
-    (void)SleepConditionVariableSRW((CONDITION_VARIABLE *)cond, (SRWLOCK *)&mutex->lock, timeout_ms,
-                                    0);
+    if (timeout_ms && timeout_ms <= SHORT_WAIT_MS) {
+        ReleaseSRWLockExclusive(lock);
+        (void)nanosleep(&(struct timespec){0, SHORT_WAIT_STEP_NS}, NULL);
+        AcquireSRWLockExclusive(lock);
+    } else {
+        (void)SleepConditionVariableSRW((CONDITION_VARIABLE *)cond, lock, timeout_ms, 0);
+    }
     if (depth) mutex->owner = GetCurrentThreadId();
     mutex->depth = depth;
 }

@@ -12,6 +12,7 @@
 #include "index/kv/extras/rekey.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <limits.h>
 #include <sdb/rados.h>
 #include <stdio.h>
@@ -22,6 +23,7 @@
 #include "engine/base/status.h"
 #include "engine/crypto/user_key.h"
 #include "engine/io/backend.h"
+#include "engine/io/descriptor.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/sharing.h"
@@ -230,6 +232,17 @@ static sdb_status retire_old_file(sdb_db *db)
     return status;
 }
 
+/* FAT on Windows cannot replace an open file. An unused database has nothing to lose in a gap. */
+static sdb_status replace_file(sdb_db *db, const char *copy)
+{
+    const sdb_status status = sdb__io_rename(db->io, copy, db->real_path);
+
+    if (status != SDB_BUSY || !sdb__io_is_native(db->io) || !sdb__db_is_unused(db)) return status;
+    TRY(sdb__io_remove(db->io, db->real_path));
+    if (sdb__rename_new(copy, db->real_path) == 0) return SDB_OK;
+    return sdb__posix_fail("create", db->path, errno);
+}
+
 static sdb_status rewrite(sdb_db *db, const sdb_encryption_key *key, sdb_progress_fn progress,
                           void *context)
 {
@@ -239,7 +252,7 @@ static sdb_status rewrite(sdb_db *db, const sdb_encryption_key *key, sdb_progres
     TRY(check_rewritable(db));
     (void)snprintf(path, sizeof path, "%s.rekeying", db->real_path);
     status = write_copy(db, path, key, progress, context);
-    if (status == SDB_OK) status = sdb__io_rename(db->io, path, db->real_path);
+    if (status == SDB_OK) status = replace_file(db, path);
     if (status != SDB_OK) {
         ASIDE(sdb__io_remove(db->io, path));
         return status;

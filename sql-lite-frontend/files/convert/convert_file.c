@@ -88,8 +88,7 @@ static sdb_status finish_file(const struct replacement *r, int fd)
     if (sdb__os_copy_attributes(r->file.fd, fd, r->chunk, (size_t)2 * CHUNK_BYTES) != 0)
         return sdb__posix_fail("keep the ACL of", r->file.path, errno);
     /* vfat and CIFS give all files one mode, and may refuse to set even that. */
-    if (!OS_IS_WINDOWS && fchmod(fd, original->st_mode & 07777) != 0 &&
-        now.st_mode != original->st_mode)
+    if (fchmod(fd, original->st_mode & 07777) != 0 && now.st_mode != original->st_mode)
         return sdb__posix_fail("keep the mode of", r->file.path, errno);
     return sync_fd(r, fd);
 }

@@ -21,6 +21,7 @@
 #include "engine/base/mutant.h"
 #include "engine/formats/tabular/import_config.h"
 #include "engine/legacy/behaviors.h"
+#include "engine/platform/os.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -110,7 +111,8 @@ static const char *function_for(const char *path)
 
 bool sdb__file_make_call(struct resolver *r, struct source *source)
 {
-    const char *path = source->name, *function = function_for(path), *stem = strrchr(path, '/');
+    const char *path = source->name, *function = function_for(path);
+    const char *stem = path + os_name_offset(path);
     struct expr *argument;
 
     if (!function || source->schema || source->indexed_by ||
@@ -123,7 +125,6 @@ bool sdb__file_make_call(struct resolver *r, struct source *source)
     source->args = sdb__parse_add(r->p, (struct items){0}, argument, (struct token){0});
     source->name = function;
     /* 'data/sales.csv' is called sales. */
-    stem = stem ? stem + 1 : path;
     if (!source->alias) source->alias = sdb__string_keep(r->p->arena, stem, strcspn(stem, "."));
     if (!source->alias) r->p->status = SDB_NOMEM;
     return true;

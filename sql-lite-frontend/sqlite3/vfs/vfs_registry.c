@@ -125,11 +125,11 @@ static int last_errno(sqlite3_vfs *vfs, int size, char *to)
 static struct {
     sqlite3_vfs vfs;
     shim_routine version_3_methods[3];
-} builtin_vfs[5] = {{.vfs = BUILTIN_VFS("unix", &builtin_vfs[1].vfs)},
+} builtin_vfs[5] = {{.vfs = BUILTIN_VFS(OS_VFS, &builtin_vfs[1].vfs)},
                     {.vfs = BUILTIN_VFS("memdb", &builtin_vfs[2].vfs)},
-                    {.vfs = BUILTIN_VFS("unix-excl", &builtin_vfs[3].vfs)},
-                    {.vfs = BUILTIN_VFS("unix-dotfile", &builtin_vfs[4].vfs)},
-                    {.vfs = BUILTIN_VFS("unix-none", NULL)}};
+                    {.vfs = BUILTIN_VFS(OS_VFS_VARIANT_1, &builtin_vfs[3].vfs)},
+                    {.vfs = BUILTIN_VFS(OS_VFS_VARIANT_2, &builtin_vfs[4].vfs)},
+                    {.vfs = BUILTIN_VFS(OS_VFS "-none", NULL)}};
 
 bool shim_vfs_is_builtin(const sqlite3_vfs *vfs)
 {

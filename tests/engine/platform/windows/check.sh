@@ -102,6 +102,12 @@ part_archive()
         is "$($sdb 'Données 𠮷.sdb' "COPY t TO '.\\é.$format'; SELECT a FROM 'É.$format'" \
             2>&1 | tail -n 1)" é𠮷 "a table goes to $format and back"
     done
+    mkdir -p 'd/year=2024' && printf 'a\r\n1\r\n' >d/year=2024/sales.csv
+    : >d/notes.txt
+    is "$($sdb :memory: "SELECT sales.a, year FROM 'd\\*\\sales.csv'" 2>&1)" '1|2024' \
+        "a pattern with backslashes gives a table's name and its partition"
+    $sdb :memory: '.shell mkdir "made here"' </dev/null
+    ok ".shell passes a quoted word to cmd.exe" test -d 'made here'
     $sdb export 'Données 𠮷.sdb' t.sqlite >/dev/null 2>&1 && $sdb import back.sdb t.sqlite >/dev/null
     is "$($sdb back.sdb 'SELECT a FROM t' 2>&1)" é𠮷 "a table goes to SQLite and back"
     for pair in 'sdb:examples/01-hello.c:hello, alice' \

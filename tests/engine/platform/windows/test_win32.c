@@ -190,6 +190,60 @@ START_TEST(a_search_finds_a_lock_s_whole_extent)
 }
 END_TEST
 
+START_TEST(a_lock_on_the_whole_file_makes_it_busy)
+{
+    sdb_db *db = open_with("app.sdb", 0);
+    int fd;
+
+    OK(sdb_close(db));
+    fd = open("app.sdb", O_RDONLY);
+    ck_assert(LockFileEx(sdb__windows_handle(fd), _i ? LOCKFILE_EXCLUSIVE_LOCK : 0u, 0, MAXDWORD,
+                         MAXDWORD, &(OVERLAPPED){0}));
+    ck_assert_int_eq(sdb_open("app.sdb", NULL, &db), SDB_BUSY);
+    ck_assert_int_eq(close(fd), 0);
+    OK(sdb_close(open_with("app.sdb", 0)));
+}
+END_TEST
+
+static ACCESS_MASK rights_of(const char *path, PSID user)
+{
+    _Alignas(8) uint8_t descriptor[4096];
+    ACCESS_ALLOWED_ACE *entry;
+    ACCESS_MASK rights = 0;
+    ACL *list;
+
+    ck_assert(GetFileSecurityA(path, DACL_SECURITY_INFORMATION, descriptor, sizeof descriptor,
+                               &(DWORD){0}));
+    ck_assert(GetSecurityDescriptorDacl(descriptor, &(BOOL){0}, &list, &(BOOL){0}));
+    for (DWORD i = 0; GetAce(list, i, (void **)&entry); i++)
+        if (EqualSid(&entry->SidStart, user)) rights |= entry->Mask;
+    return rights;
+}
+
+START_TEST(a_copied_access_list_admits_the_same_readers_and_its_creator)
+{
+    PSID creator = ((SECURITY_DESCRIPTOR *)sdb__windows_private()->lpSecurityDescriptor)->Owner;
+    const int model = open("model", O_RDWR | O_CREAT, 0666);
+    const int copy = open("copy", O_RDWR | O_CREAT, 0600);
+    _Alignas(8) uint8_t everyone[SECURITY_MAX_SID_SIZE], list[256];
+    SECURITY_DESCRIPTOR read_only;
+
+    ck_assert(CreateWellKnownSid(WinWorldSid, NULL, everyone, &(DWORD){sizeof everyone}) &&
+              InitializeAcl((ACL *)list, sizeof list, ACL_REVISION) &&
+              AddAccessAllowedAce((ACL *)list, ACL_REVISION, FILE_GENERIC_READ, everyone) &&
+              InitializeSecurityDescriptor(&read_only, SECURITY_DESCRIPTOR_REVISION) &&
+              SetSecurityDescriptorDacl(&read_only, TRUE, (ACL *)list, FALSE) &&
+              SetFileSecurityA("model", DACL_SECURITY_INFORMATION, &read_only));
+    ck_assert_uint_eq(rights_of("copy", everyone), 0);
+    sdb__os_copy_access_list(_i ? AT_FDCWD : model, _i ? "model" : NULL, copy);
+    ck_assert_uint_eq(rights_of("copy", everyone) & (FILE_READ_DATA | FILE_WRITE_DATA),
+                      FILE_READ_DATA);
+    ck_assert(rights_of("copy", creator) & FILE_WRITE_DATA);
+    sdb__os_copy_access_list(copy, NULL, model); /* so that it can be deleted */
+    ck_assert(close(model) == 0 && close(copy) == 0);
+}
+END_TEST
+
 START_TEST(no_lock_covers_the_data)
 {
     sdb_db *db = open_with("app.sdb", _i ? SDB_OPEN_SHARED : 0u), *second;
@@ -331,6 +385,8 @@ int main(void)
     tcase_add_test(cases, what_cannot_hold_a_database_is_refused);
     tcase_add_test(cases, locks_split_and_convert_as_on_posix);
     tcase_add_loop_test(cases, a_search_finds_a_lock_s_whole_extent, 0, 4);
+    tcase_add_loop_test(cases, a_lock_on_the_whole_file_makes_it_busy, 0, 2);
+    tcase_add_loop_test(cases, a_copied_access_list_admits_the_same_readers_and_its_creator, 0, 2);
     tcase_add_loop_test(cases, no_lock_covers_the_data, 0, 2);
     tcase_add_loop_test(cases, a_scanner_only_delays, 0, 2);
     tcase_add_test(cases, a_file_that_stays_held_is_busy);

@@ -15,6 +15,7 @@ __attribute__((noreturn)) void windows_test_skip(const char *call);
 #define wait(...) WINDOWS_LACKS("fork")
 #define setrlimit(...) WINDOWS_LACKS("setrlimit")
 #define symlink(...) WINDOWS_LACKS("symbolic links")
+#define readlinkat(...) WINDOWS_LACKS("/proc")
 #define mkfifo(...) WINDOWS_LACKS("FIFOs")
 #define pthread_kill(...) WINDOWS_LACKS("signals")
 #define socketpair(...) WINDOWS_LACKS("socketpair")
@@ -61,6 +62,7 @@ char *strsep(char **text, const char *separators);
 char *stpncpy(char *to, const char *text, size_t size);
 
 #define alarm(seconds) 0
+#define umask(mask) (windows_ignore(NULL, mask), 0)
 #define pthread_attr_setguardsize windows_ignore
 #define pipe(ends) pipe2(ends, 0)
 #define dup(fd) fcntl(fd, F_DUPFD_CLOEXEC, 0)

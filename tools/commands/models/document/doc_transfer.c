@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "engine/platform/os.h"
 #include "tools/common/target.h"
 #include "tools/commands/models/document/cmd_doc.h"
 #include "tools/common/import_options.h"
@@ -183,8 +184,8 @@ int cmd_doc_export(struct tool *tool, const struct args *args)
 
     if (done) return done;
     path = args->operand[1].text;
-    dot = strrchr(path, '.');
-    if (!format) format = dot && !strchr(dot, '/') ? dot + 1 : "jsonl";
+    dot = strrchr(path + os_name_offset(path), '.');
+    if (!format) format = dot ? dot + 1 : "jsonl";
     if (strcmp(format, "json") != 0 && strcmp(format, "jsonl") != 0 &&
         strcmp(format, "ndjson") != 0)
         return tool_misuse(tool, "a collection is exported as .json or .jsonl; or give --format");
