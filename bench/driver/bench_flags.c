@@ -59,8 +59,8 @@ static void *field_of(bench_flags *flags, const struct flag *flag)
 
 static bench_answer parse_boolean(const char *text, bool *out)
 {
-    *out = bench_name_matches("1 [tT]rue TRUE t yes y", text);
-    if (*out || bench_name_matches("0 [fF]alse FALSE f no n", text)) return BENCH_OK;
+    *out = bench_name_matches("1 true True TRUE t yes y", text);
+    if (*out || bench_name_matches("0 false False FALSE f no n", text)) return BENCH_OK;
     return bench_fail("must be 0, 1, false or true");
 }
 

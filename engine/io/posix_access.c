@@ -30,7 +30,7 @@ static void copy_access(const struct io_file *model, int fd)
     struct stat wanted, created;
     mode_t mode;
 
-    sdb__os_copy_access_list(posix_fd(model), NULL, fd);
+    if (sdb__os_copy_access_list(posix_fd(model), NULL, fd)) return;
     if (fstat(posix_fd(model), &wanted) != 0 || fstat(fd, &created) != 0) return;
     mode = (wanted.st_mode & 0666) | S_IRUSR | S_IWUSR;
     if (created.st_gid != wanted.st_gid && fchown(fd, (uid_t)-1, wanted.st_gid) != 0)

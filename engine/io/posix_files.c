@@ -51,7 +51,7 @@ enum { LOCK_PAUSE_MS = 5, LOCK_PATIENCE_MS = 3000 };
 /* The status and the advice for an errno of a call on a name. */
 static sdb_status judge_name(int error, const char **out_advice)
 {
-    switch (error) {
+    switch (os_is_bad_name(error) ? EINVAL : error) {
     case ENOENT: *out_advice = "check the path, and that its directory exists"; return SDB_NOTFOUND;
     case EEXIST: *out_advice = "choose another name, or remove it first"; return SDB_EXISTS;
     case EACCES:
@@ -72,8 +72,6 @@ static sdb_status judge_name(int error, const char **out_advice)
     case ENODEV:
     case ELOOP:
     case ENAMETOOLONG:
-    case EILSEQ:
-    case EREMOTE:
     case ENOTEMPTY:
     case EINVAL:
     case EXDEV: *out_advice = "use another path"; return SDB_INVALID;

@@ -93,10 +93,10 @@ void sdb__os_give_descriptor(int fd);
 /* The seconds by which the local time is ahead of UTC at that time. */
 long sdb__os_local_offset(time_t time);
 /*
- * Where access lists take the place of modes, gives a new file that of `path` in the folder `from`,
- * or of the file `from` if `path` is NULL. Call it before fchmod, which decides if this fails.
+ * Gives a new file the access list of `path` in the folder `from`, or of the file `from` if `path`
+ * is NULL. After a failure it keeps its own. Returns false where access follows modes instead.
  */
-void sdb__os_copy_access_list(int from, const char *path, int to);
+bool sdb__os_copy_access_list(int from, const char *path, int to);
 /* fstat without the owner and the permissions, which are slow to find. */
 int sdb__os_examine(int fd, struct stat *out);
 /* atexit, where other threads still run at that time. */
@@ -110,7 +110,7 @@ enum { OS_IS_WINDOWS = 0 };
 #define OS_VFS "unix"
 #define OS_VFS_VARIANT_1 "unix-excl"
 #define OS_VFS_VARIANT_2 "unix-dotfile"
-#define sdb__os_copy_access_list(from, path, to) (void)(to)
+#define sdb__os_copy_access_list(from, path, to) false
 #define sdb__os_examine fstat
 #define os_at_exit(function) (void)atexit(function)
 typedef wchar_t os_wchar;
@@ -157,6 +157,12 @@ static inline size_t os_name_offset(const char *path)
 
     while (at && !os_is_separator(path[at - 1])) at--;
     return at;
+}
+
+/* On Windows these refuse a path: a network share, or text that is not UTF-8. */
+static inline bool os_is_bad_name(int error)
+{
+    return OS_IS_WINDOWS && (error == EREMOTE || error == EILSEQ);
 }
 
 /* ENOTSUP differs from EOPNOTSUPP on macOS. */

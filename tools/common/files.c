@@ -92,7 +92,7 @@ void tool_keep_access(int fd, const char *path)
 {
     struct stat model;
 
-    sdb__os_copy_access_list(AT_FDCWD, path, fd);
+    if (sdb__os_copy_access_list(AT_FDCWD, path, fd)) return;
     if (stat(path, &model) == 0) (void)fchmod(fd, take_owner(fd, &model) | S_IRUSR | S_IWUSR);
 }
 
@@ -133,10 +133,8 @@ int tool_begin_file(const struct tool *tool, const char *target, bool force, cha
         free(part);
         return -1;
     }
-    if (replaces) {
-        sdb__os_copy_access_list(AT_FDCWD, target, fd);
-        set_allowed_mode(tool, fd, take_owner(fd, &old));
-    }
+    if (replaces && sdb__os_copy_access_list(AT_FDCWD, target, fd)) tool_restrict_access(tool, fd);
+    else if (replaces) set_allowed_mode(tool, fd, take_owner(fd, &old));
     *out_part = part;
     return fd;
 }

@@ -8,6 +8,7 @@
 #include "engine/platform/windows/windows_internal.h"
 
 #include <aclapi.h>
+#include <wchar.h>
 
 enum { SID_BYTES = SECURITY_MAX_SID_SIZE, ACL_BYTES = 64 + 2 * SID_BYTES };
 
@@ -148,8 +149,8 @@ int fchown(int fd, uid_t user, gid_t group)
 }
 
 /*
- * Sets a list as it is, as when a file is moved: SetSecurityInfo would replace its inherited entries
- * with those of the new folder. They stay marked as inherited, so they follow later changes.
+ * Sets a list as it is, as when a file is moved. SetSecurityInfo would replace its inherited
+ * entries with those of the new folder.
  */
 static bool set_list_verbatim(HANDLE file, ACL *list, SECURITY_DESCRIPTOR_CONTROL control)
 {
@@ -164,46 +165,69 @@ static bool set_list_verbatim(HANDLE file, ACL *list, SECURITY_DESCRIPTOR_CONTRO
            SetKernelObjectSecurity(file, DACL_SECURITY_INFORMATION, &descriptor);
 }
 
-/* The copy's creator gets full access too, since it must be able to reopen and delete the copy. */
-static int copy_list(HANDLE from, HANDLE writer)
+/*
+ * The copy's creator gets full access too, since it must be able to reopen and delete the copy.
+ * Unless it `may_inherit`, the inherited entries become its own.
+ */
+static int copy_list(int from, int to, bool may_inherit)
 {
+    if (!sdb__windows_private()) return -1;
+    HANDLE writer = sdb__windows_reopen(sdb__windows_handle(to), READ_CONTROL | WRITE_DAC);
+
+    if (writer == INVALID_HANDLE_VALUE) return -1;
     EXPLICIT_ACCESS_W creator = {FILE_ALL_ACCESS, GRANT_ACCESS, NO_INHERITANCE,
                                  {.TrusteeForm = TRUSTEE_IS_SID, .ptstrName = own_sid()}};
     PSECURITY_DESCRIPTOR descriptor = NULL;
     SECURITY_DESCRIPTOR_CONTROL control = 0;
     ACL *list = NULL, *widened = NULL;
-    DWORD error = GetSecurityInfo(from, SE_FILE_OBJECT, DACL_SECURITY_INFORMATION, NULL, NULL,
-                                  &list, NULL, &descriptor);
+    ACE_HEADER *entry;
+    DWORD error = GetSecurityInfo(sdb__windows_handle(from), SE_KERNEL_OBJECT,
+                                  DACL_SECURITY_INFORMATION, NULL, NULL, &list, NULL, &descriptor);
 
     if (!error && list) { /* FAT has none */
         (void)GetSecurityDescriptorControl(descriptor, &control, &(DWORD){0});
+        if (!may_inherit) control |= SE_DACL_PROTECTED;
+        for (DWORD i = 0; !may_inherit && GetAce(list, i, (void **)&entry); i++)
+            entry->AceFlags &= (BYTE)~INHERITED_ACE;
         error = SetEntriesInAclW(1, &creator, list, &widened);
         if (!error && !set_list_verbatim(writer, widened, control)) error = GetLastError();
     }
     (void)LocalFree(widened);
     (void)LocalFree(descriptor);
+    (void)CloseHandle(writer);
     SetLastError(error);
     return error ? sdb__windows_fail() : 0;
 }
 
 int sdb__os_copy_attributes(int from, int to, void *scratch, size_t scratch_size)
 {
-    HANDLE writer = sdb__windows_private()
-                        ? sdb__windows_reopen(sdb__windows_handle(to), READ_CONTROL | WRITE_DAC)
-                        : INVALID_HANDLE_VALUE;
-    int result;
-
     (void)scratch, (void)scratch_size;
-    if (writer == INVALID_HANDLE_VALUE) return -1;
-    result = copy_list(sdb__windows_handle(from), writer);
-    (void)CloseHandle(writer);
-    return result;
+    return copy_list(from, to, true);
 }
 
-void sdb__os_copy_access_list(int from, const char *path, int to)
+/* Whether a file is in its model's folder, or in one that is named after the model, as a log is. */
+static bool is_beside(int model, int file)
+{
+    wchar_t *first = sdb__windows_final_path(sdb__windows_handle(model));
+    wchar_t *second = sdb__windows_final_path(sdb__windows_handle(file));
+    bool is_near = false;
+
+    if (first && second) {
+        const size_t folder = (size_t)(wcsrchr(first, L'\\') + 1 - first), whole = wcslen(first);
+
+        is_near = (wcsncmp(first, second, whole) == 0 && second[whole] == L'-') ||
+                  (wcsncmp(first, second, folder) == 0 && !wcschr(second + folder, L'\\'));
+    }
+    free(first);
+    free(second);
+    return is_near;
+}
+
+bool sdb__os_copy_access_list(int from, const char *path, int to)
 {
     const int model = path ? openat(from, path, O_RDONLY) : from;
 
-    if (model >= 0) (void)sdb__os_copy_attributes(model, to, NULL, 0);
+    if (model >= 0) (void)copy_list(model, to, is_beside(model, to));
     if (model >= 0 && path) (void)close(model);
+    return true;
 }

@@ -37,7 +37,7 @@ struct description {
     LARGE_INTEGER position;
     struct locked_range *locks; /* disjoint */
     size_t lock_count;
-    bool is_local, shows_pid;
+    bool is_local, shows_pid, has_guard;
     HANDLE flock; /* a mutex, which the thread that took it must release */
 
     _Atomic bool is_shut; /* of a pipe or a listener */
@@ -72,6 +72,7 @@ wchar_t *sdb__windows_wide(const char *text);
 char *sdb__windows_utf8(const wchar_t *text);
 /* The absolute form of a path, with the prefix that lifts the limit of 260 characters. */
 wchar_t *sdb__windows_path(int folder, const char *path);
+wchar_t *sdb__windows_final_path(HANDLE file);
 /* Opens an existing file or folder. Returns INVALID_HANDLE_VALUE with errno set. */
 HANDLE sdb__windows_existing(const wchar_t *path, DWORD access, DWORD flags);
 HANDLE sdb__windows_reopen(HANDLE file, DWORD access);

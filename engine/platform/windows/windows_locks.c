@@ -81,7 +81,7 @@ static bool is_locked_whole(HANDLE file)
 
 /*
  * It waits without a limit, because callers take a failure for a file system that has no locks.
- * Under a lock on the whole file, the caller goes on without the guard, and meets that lock.
+ * Under a lock on the whole file, it returns without the guard, and the caller may only unlock.
  * Processes on other machines could not reach the owner, so a network share is refused.
  */
 static struct description *take_guard(int fd)
@@ -93,7 +93,8 @@ static struct description *take_guard(int fd)
     if (!file->is_local) file->is_local = sdb__os_is_local_file(fd);
     errno = EREMOTE;
     for (unsigned attempts = 0; file->is_local; attempts++) {
-        if (try_lock(file->handle, GUARD)) return file;
+        file->has_guard = try_lock(file->handle, GUARD);
+        if (file->has_guard) return file;
         if (GetLastError() != ERROR_LOCK_VIOLATION) {
             errno = ENOLCK;
             break;
@@ -107,7 +108,7 @@ static struct description *take_guard(int fd)
 
 static void release_guard(struct description *file)
 {
-    unlock(file->handle, GUARD);
+    if (file->has_guard) unlock(file->handle, GUARD);
     ReleaseSRWLockExclusive(&file->mutex);
 }
 
@@ -174,10 +175,11 @@ static int change_locks(struct description *file, struct locked_range range, boo
 int sdb__os_lock(int fd, const struct flock *range)
 {
     struct description *file = take_guard(fd);
+    const bool locks = range->l_type != F_UNLCK;
     int error;
 
     if (!file) return -1;
-    error = change_locks(file, physical_range(range), range->l_type != F_UNLCK);
+    error = file->has_guard || !locks ? change_locks(file, physical_range(range), locks) : EAGAIN;
     release_guard(file);
     return error ? os_fail(error) : 0;
 }
@@ -277,6 +279,10 @@ int sdb__os_lock_find(int fd, struct flock *range)
     bool is_locked, has_all = true;
 
     if (!file) return -1;
+    if (!file->has_guard) {
+        *range = (struct flock){F_WRLCK, SEEK_SET, 0, 0, -1};
+        return release_guard(file), 0;
+    }
     if (wanted.start < SHIFT) {
         is_locked = conflicts_with_sqlite(file, wanted);
         *range = (struct flock){F_WRLCK, SEEK_SET, range->l_start, range->l_len, -1};

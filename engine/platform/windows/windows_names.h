@@ -29,6 +29,10 @@ typedef unsigned mode_t, uid_t, gid_t, sigset_t, socklen_t, nfds_t, tcflag_t;
 #define WIN_PTHREADS_SIGNAL_H
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
+#ifndef SDB_ZONEINFO_DIR /* Any user could create /usr/share/zoneinfo, but not this device. */
+#define SDB_ZONEINFO_DIR "//./sdb-no-zoneinfo"
+#endif
+
 #include <errno.h>
 #include <limits.h>
 #include <locale.h>

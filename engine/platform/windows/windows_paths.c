@@ -103,7 +103,7 @@ wchar_t *sdb__windows_path(int folder, const char *path)
     return result;
 }
 
-static wchar_t *final_path(HANDLE file)
+wchar_t *sdb__windows_final_path(HANDLE file)
 {
     const DWORD count = GetFinalPathNameByHandleW(file, NULL, 0, 0);
     wchar_t *path = count ? calloc(count + 1, sizeof *path) : NULL;
@@ -136,7 +136,7 @@ static wchar_t *resolve(int folder, const char *path)
 {
     wchar_t *wide = sdb__windows_path(folder, path);
     HANDLE file = sdb__windows_existing(wide, 0, 0);
-    wchar_t *final = file == INVALID_HANDLE_VALUE ? NULL : final_path(file);
+    wchar_t *final = file == INVALID_HANDLE_VALUE ? NULL : sdb__windows_final_path(file);
     struct stat about;
 
     if (file != INVALID_HANDLE_VALUE && CloseHandle(file) && !final &&
@@ -212,7 +212,7 @@ const char *sdb__os_program_name(void)
 
 bool sdb__os_is_local_file(int fd)
 {
-    wchar_t *path = final_path(sdb__windows_handle(fd));
+    wchar_t *path = sdb__windows_final_path(sdb__windows_handle(fd));
     FILE_REMOTE_PROTOCOL_INFO protocol = {0};
     const bool is_remote = /* a mapped drive has a share's path too */
         (path && starts_with(path, SHARE_PREFIX)) ||
@@ -225,7 +225,7 @@ bool sdb__os_is_local_file(int fd)
 
 uint64_t sdb__os_free_space(int fd)
 {
-    wchar_t *path = final_path(sdb__windows_handle(fd));
+    wchar_t *path = sdb__windows_final_path(sdb__windows_handle(fd));
     wchar_t *name = path ? wcsrchr(path, L'\\') : NULL;
     ULARGE_INTEGER bytes;
 

@@ -251,6 +251,7 @@ char *strcasestr(const char *text, const char *part)
     return (char *)text;
 }
 
+/* It knows only the star. */
 int fnmatch(const char *pattern, const char *name, int flags)
 {
     while (*pattern && *pattern != '*' && *pattern == *name) pattern++, name++;

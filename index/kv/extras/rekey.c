@@ -232,12 +232,14 @@ static sdb_status retire_old_file(sdb_db *db)
     return status;
 }
 
-/* FAT on Windows cannot replace an open file. An unused database has nothing to lose in a gap. */
+/* FAT on Windows cannot replace an open file. An unused plain one has nothing to lose in a gap. */
 static sdb_status replace_file(sdb_db *db, const char *copy)
 {
     const sdb_status status = sdb__io_rename(db->io, copy, db->real_path);
 
-    if (status != SDB_BUSY || !sdb__io_is_native(db->io) || !sdb__db_is_unused(db)) return status;
+    if (status != SDB_BUSY || !sdb__io_is_native(db->io) || !sdb__db_is_unused(db) ||
+        sdb_is_encrypted(db))
+        return status;
     TRY(sdb__io_remove(db->io, db->real_path));
     if (sdb__rename_new(copy, db->real_path) == 0) return SDB_OK;
     return sdb__posix_fail("create", db->path, errno);

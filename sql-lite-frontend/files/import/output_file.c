@@ -66,11 +66,9 @@ static sdb_status create_temporary(struct output_file *out, const struct stat *r
                        (unsigned)getpid() + serial++);
         out->fd = sdb__fd_open(AT_FDCWD, out->temporary, O_WRONLY | O_CREAT | O_EXCL, mode & 0666);
     } while (out->fd < 0 && errno == EEXIST);
-    if (out->fd >= 0 && replaced) {
-        sdb__os_copy_access_list(AT_FDCWD, out->path, out->fd);
-        /* Undoes the umask. A file system without permissions may refuse that. */
+    /* Undoes the umask. A file system without permissions may refuse that. */
+    if (out->fd >= 0 && replaced && !sdb__os_copy_access_list(AT_FDCWD, out->path, out->fd))
         (void)fchmod(out->fd, mode & 0666);
-    }
     if (out->fd >= 0) return SDB_OK;
     *out->temporary = '\0';
     return fail_output(out);

@@ -34,6 +34,7 @@ static void teardown(void)
     OK(sqlite3_close(db));
     (void)unlink("a.db");
     (void)unlink("b.db");
+    OK(chdir(".."));
     OK(rmdir(folder));
 }
 

@@ -29,10 +29,14 @@ if ! grep -q "^$program " "$skipped" && run_wine; then
     exit
 fi
 run_wine SDB_TEST_CASE='?'
+if [ $? -eq 77 ]; then
+    echo "$program skip all: $(sed -n 's/^skipped: //p' "$log")"
+    exit
+fi
 cases=$(sed -n 's/^case //p' "$log" | sort -u)
 [ -n "$cases" ] || echo "$program fail all: $(tail -n 3 "$log" | tr '\n' ' ')"
 [ -z "$cases" ] || echo "$cases" | while read -r name index; do
-    if reason=$(reason_for "$program $name"); then
+    if reason=$(reason_for "$program $name" || reason_for "$program $name $index"); then
         echo "$program skip $name: $reason"
     elif run_wine SDB_TEST_CASE="$name" SDB_TEST_INDEX="$index"; then
         echo "$program pass 1"

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_win32.c: paths, locks and names on Windows, under the rules of strict_windows.c. */
 #include <check.h>
+#include <locale.h>
 #include <sdb/backup.h>
 #include <sdb/kv.h>
 #include <sdb/sdb.h>
+#include <sdb/sql.h>
 
 #include "engine/platform/windows/windows_internal.h"
 #include "tests/lib/suite.h"
@@ -200,11 +202,13 @@ START_TEST(a_lock_on_the_whole_file_makes_it_busy)
     ck_assert(LockFileEx(sdb__windows_handle(fd), _i ? LOCKFILE_EXCLUSIVE_LOCK : 0u, 0, MAXDWORD,
                          MAXDWORD, &(OVERLAPPED){0}));
     ck_assert_int_eq(sdb_open("app.sdb", NULL, &db), SDB_BUSY);
+    ck_assert(UnlockFileEx(sdb__windows_handle(fd), 0, MAXDWORD, MAXDWORD, &(OVERLAPPED){0}));
     ck_assert_int_eq(close(fd), 0);
     OK(sdb_close(open_with("app.sdb", 0)));
 }
 END_TEST
 
+/* Without a `user`, those of the file's owner. */
 static ACCESS_MASK rights_of(const char *path, PSID user)
 {
     _Alignas(8) uint8_t descriptor[4096];
@@ -212,8 +216,9 @@ static ACCESS_MASK rights_of(const char *path, PSID user)
     ACCESS_MASK rights = 0;
     ACL *list;
 
-    ck_assert(GetFileSecurityA(path, DACL_SECURITY_INFORMATION, descriptor, sizeof descriptor,
-                               &(DWORD){0}));
+    ck_assert(GetFileSecurityA(path, OWNER_SECURITY_INFORMATION | DACL_SECURITY_INFORMATION,
+                               descriptor, sizeof descriptor, &(DWORD){0}));
+    ck_assert(user || GetSecurityDescriptorOwner(descriptor, &user, &(BOOL){0}));
     ck_assert(GetSecurityDescriptorDacl(descriptor, &(BOOL){0}, &list, &(BOOL){0}));
     for (DWORD i = 0; GetAce(list, i, (void **)&entry); i++)
         if (EqualSid(&entry->SidStart, user)) rights |= entry->Mask;
@@ -222,7 +227,6 @@ static ACCESS_MASK rights_of(const char *path, PSID user)
 
 START_TEST(a_copied_access_list_admits_the_same_readers_and_its_creator)
 {
-    PSID creator = ((SECURITY_DESCRIPTOR *)sdb__windows_private()->lpSecurityDescriptor)->Owner;
     const int model = open("model", O_RDWR | O_CREAT, 0666);
     const int copy = open("copy", O_RDWR | O_CREAT, 0600);
     _Alignas(8) uint8_t everyone[SECURITY_MAX_SID_SIZE], list[256];
@@ -235,11 +239,11 @@ START_TEST(a_copied_access_list_admits_the_same_readers_and_its_creator)
               SetSecurityDescriptorDacl(&read_only, TRUE, (ACL *)list, FALSE) &&
               SetFileSecurityA("model", DACL_SECURITY_INFORMATION, &read_only));
     ck_assert_uint_eq(rights_of("copy", everyone), 0);
-    sdb__os_copy_access_list(_i ? AT_FDCWD : model, _i ? "model" : NULL, copy);
+    ck_assert(sdb__os_copy_access_list(_i ? AT_FDCWD : model, _i ? "model" : NULL, copy));
     ck_assert_uint_eq(rights_of("copy", everyone) & (FILE_READ_DATA | FILE_WRITE_DATA),
                       FILE_READ_DATA);
-    ck_assert(rights_of("copy", creator) & FILE_WRITE_DATA);
-    sdb__os_copy_access_list(copy, NULL, model); /* so that it can be deleted */
+    ck_assert(rights_of("copy", NULL) & FILE_WRITE_DATA);
+    (void)sdb__os_copy_access_list(copy, NULL, model); /* so that it can be deleted */
     ck_assert(close(model) == 0 && close(copy) == 0);
 }
 END_TEST
@@ -374,6 +378,25 @@ START_TEST(only_this_user_may_open_the_owner_s_pipe)
 }
 END_TEST
 
+START_TEST(a_decimal_comma_changes_no_result)
+{
+    sdb_db *db = open_with(":memory:", 0);
+    sdb_sql *sql;
+    char text[8];
+
+    ck_assert_ptr_nonnull(setlocale(LC_ALL, "de-DE"));
+    OK(sdb_sql_open(db, NULL, &sql));
+    OK(sdb_sql_exec(sql, "CREATE TABLE t(a CHECK (a = '1.50 1.500000e+00 1.5e-30 1'));"
+                         "INSERT INTO t VALUES (printf('%.2f %e %s %d', 1.5, 1.5, 1.5e-30, "
+                         "0.12345678901234567890123 > 0.1))", NULL, NULL));
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+    (void)snprintf(text, sizeof text, "%.1f", 1.5);
+    ck_assert_str_eq(text, "1,5");
+    ck_assert_ptr_nonnull(setlocale(LC_ALL, "C"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("windows");
@@ -395,6 +418,7 @@ int main(void)
     tcase_add_test(cases, fat_keeps_an_open_file_that_it_cannot_replace);
     tcase_add_test(cases, the_double_refuses_to_change_a_mapped_file);
     tcase_add_test(cases, only_this_user_may_open_the_owner_s_pipe);
+    tcase_add_test(cases, a_decimal_comma_changes_no_result);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

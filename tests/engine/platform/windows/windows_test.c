@@ -2,10 +2,22 @@
 /* windows_test.c: see windows_test.h. */
 #include <check.h>
 
+#include "engine/platform/os.h"
+
 void windows_test_skip(const char *call)
 {
     ck_abort_msg("SKIP: it needs %s", call);
     abort();
+}
+
+const char *windows_test_leave(const char *folder)
+{
+    struct stat current, named;
+
+    if (os_is_absolute(folder) && stat(".", &current) == 0 && stat(folder, &named) == 0 &&
+        current.st_ino == named.st_ino)
+        ck_assert_int_eq(chdir(".."), 0);
+    return folder;
 }
 
 int pthread_barrier_init(pthread_barrier_t *barrier, const void *attributes, unsigned count)

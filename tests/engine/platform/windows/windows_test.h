@@ -46,6 +46,9 @@ typedef struct {
 enum { SIGCONT = 18, SIGSTOP, WUNTRACED = 2, WCONTINUED = 8,
        PTHREAD_STACK_MIN = 65536, O_PATH = O_RDONLY };
 
+#define nftw(path, ...) nftw(windows_test_leave(path), __VA_ARGS__)
+const char *windows_test_leave(const char *folder); /* the current folder cannot be removed */
+
 #define mallopt(...) 0
 #define malloc_usable_size _msize
 #define pthread_rwlockattr_t int
