@@ -136,7 +136,10 @@ void sdb__wal_close(struct wal *wal)
     sdb__mem_free(allocator, wal);
 }
 
-/* In a sticky directory such as /tmp, another user's folder stays. The next log reuses it. */
+/*
+ * In a sticky directory such as /tmp, another user's folder stays. So does one on FAT in which a
+ * deleted segment is still open. The next log reuses it.
+ */
 static sdb_status remove_emptied_folder(struct io *io, const char *folder, bool *out_stays)
 {
     const sdb_status status = sdb__io_folder_remove(io, folder);

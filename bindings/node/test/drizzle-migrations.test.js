@@ -12,7 +12,7 @@ const { drizzle, migrate } = require('sdb/drizzle');
 const { writeMigrations } = require('./drizzle-helpers');
 const { newFolder, open, runNode, scalar } = require('./helpers');
 
-const KIT = process.env.DRIZZLE_KIT_MODULES, needsKit = { skip: !KIT };
+const KIT = process.env.DRIZZLE_KIT_MODULES, needsKit = { skip: !KIT && 'it needs drizzle-kit' };
 const PACKAGE = path.dirname(require.resolve('sdb/package.json'));
 
 /** The search indexes, each as its name and its definition from USING on. */

@@ -64,9 +64,13 @@ class _JobThread:
         # Python would join any thread but a daemon before atexit can stop it.
         self.thread = threading.Thread(target=self._run, name="sdb-jobs", daemon=True)
         self._runner = runner
-        self._engine = _Clone(runner._connection)
-        self._handle = _native.job_runner_open(self._engine, names)
-        self._db = _Clone(runner._connection)
+        with ExitStack() as cleanup:
+            self._engine = _Clone(runner._connection)
+            cleanup.callback(Connection.close, self._engine)
+            self._handle = _native.job_runner_open(self._engine, names)
+            self._db = _Clone(runner._connection)
+            cleanup.callback(Connection.close, self._db)
+            self.close = cleanup.pop_all().close
         self._db.text_factory = runner._connection.text_factory
         self.deadline: float | None = None  # of the function that is running
         self.has_ended = threading.Event()  # an interrupted join() can take a thread for dead
@@ -82,8 +86,7 @@ class _JobThread:
                 _log().exception("a job runner has stopped")
         finally:
             try:
-                Connection.close(self._db)
-                Connection.close(self._engine)
+                self.close()
             finally:
                 self.has_ended.set()
                 runner._forget_if_ended()
@@ -194,6 +197,9 @@ class JobRunner:
             for thread in self._threads:
                 thread.thread.start()
         except BaseException:
+            for thread in self._threads:
+                if not thread.thread.ident:
+                    thread.close()
             self._threads = [started for started in self._threads if started.thread.ident]
             self.stop()
             raise

@@ -366,6 +366,8 @@ enum { REG_EXTENDED, REG_NOSUB };
 #define strncasecmp _strnicmp
 #define strdup _strdup
 #define strtok_r strtok_s
+OS_CALL(double, sqrt, double x);
+OS_CALL(double, fma, double x, double y, double z);
 OS_CALL(char *, strerror, int error);
 OS_CALL(char *, strndup, const char *text, size_t size);
 OS_CALL(char *, stpcpy, char *to, const char *text);

@@ -150,6 +150,19 @@ static int delete_handle(HANDLE file, const wchar_t *path, bool is_folder)
     return 0;
 }
 
+static bool looks_empty(int folder, const char *path)
+{
+    const int fd = openat(folder, path, O_RDONLY | O_DIRECTORY);
+    DIR *listing = fd < 0 ? NULL : fdopendir(fd);
+    bool is_empty = listing != NULL;
+
+    for (const struct dirent *entry; is_empty && (entry = readdir(listing));)
+        is_empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0;
+    if (fd >= 0) (void)(listing ? closedir(listing) : close(fd));
+    return is_empty;
+}
+
+/* EPERM: a folder holds only deleted files that are still open, so it must stay for now. */
 int unlinkat(int folder, const char *path, int flags)
 {
     const bool is_folder = flags & AT_REMOVEDIR;
@@ -166,7 +179,8 @@ int unlinkat(int folder, const char *path, int flags)
         (void)CloseHandle(file);
     }
     free(wide);
-    return result;
+    if (result == 0 || errno != ENOTEMPTY) return result;
+    return os_fail(looks_empty(folder, path) ? EPERM : ENOTEMPTY);
 }
 
 int unlink(const char *path)

@@ -62,7 +62,7 @@ double sqrt(double x)
 
 double fma(double x, double y, double z)
 {
-    static _Atomic(FARPROC) runtime_fma; /* the linker would find MinGW's first */
+    static _Atomic(FARPROC) runtime_fma; /* the linker would find MinGW's */
 
     if (!runtime_fma) runtime_fma = GetProcAddress(GetModuleHandleW(L"ucrtbase.dll"), "fma");
     return ((double (*)(double, double, double))(void (*)(void))runtime_fma)(x, y, z);
