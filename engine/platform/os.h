@@ -67,6 +67,7 @@ enum { OS_USAGE_BLOCK_BYTES = 512 };
 
 /*
  * OS_IS_WINDOWS: paths have drives and backslashes. It is for this header and for tests.
+ * OS_HAS_THREADS_AT_EXIT: other threads still run when a library's exit handlers do.
  * OS_VFS: the names of SQLite's file systems here: the default, and two variants.
  * OS_TERMINAL: the path from which the user's typing can be read.
  * OS_PAGER: the command that shows text page by page.
@@ -74,7 +75,7 @@ enum { OS_USAGE_BLOCK_BYTES = 512 };
  * os_wchar: a code point, as wcwidth takes it.
  */
 #ifdef _WIN32
-enum { OS_IS_WINDOWS = 1 };
+enum { OS_IS_WINDOWS = 1, OS_HAS_THREADS_AT_EXIT = 0 };
 #define OS_TERMINAL "//./CONIN$"
 #define OS_PAGER "more"
 #define OS_QUOTE '"'
@@ -99,10 +100,8 @@ long sdb__os_local_offset(time_t time);
 bool sdb__os_copy_access_list(int from, const char *path, int to);
 /* fstat without the owner and the permissions, which are slow to find. */
 int sdb__os_examine(int fd, struct stat *out);
-/* atexit, where other threads still run at that time. */
-#define os_at_exit(function) (void)(function)
 #else
-enum { OS_IS_WINDOWS = 0 };
+enum { OS_IS_WINDOWS = 0, OS_HAS_THREADS_AT_EXIT = 1 };
 #define OS_TERMINAL "/dev/tty"
 #define OS_PAGER "less -FSX"
 #define OS_QUOTE '\''
@@ -112,7 +111,6 @@ enum { OS_IS_WINDOWS = 0 };
 #define OS_VFS_VARIANT_2 "unix-dotfile"
 #define sdb__os_copy_access_list(from, path, to) false
 #define sdb__os_examine fstat
-#define os_at_exit(function) (void)atexit(function)
 typedef wchar_t os_wchar;
 #define sdb__os_normalize_path(path, follows_link) 0
 #define sdb__os_give_descriptor(fd) (void)(fd)

@@ -329,7 +329,7 @@ static void initialize_process(void)
 {
     dispatch_init();
     sdb__library_isolate_from_host();
-    os_at_exit(close_at_exit);
+    if (OS_HAS_THREADS_AT_EXIT) (void)atexit(close_at_exit);
 }
 
 static void unload(void *context)

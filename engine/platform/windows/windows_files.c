@@ -95,17 +95,25 @@ static int examine(HANDLE file, struct stat *out)
     return 0;
 }
 
-/* A file with its own access list counts as private, so that its copies become private too. */
-static int examine_with_owner(HANDLE file, struct stat *out)
+static bool keeps_access_lists(HANDLE file)
 {
     DWORD features;
 
+    return GetVolumeInformationByHandleW(file, NULL, 0, NULL, NULL, &features, NULL, 0) &&
+           features & FILE_PERSISTENT_ACLS;
+}
+
+/* A file with its own access list counts as private, so that its copies become private too. */
+static int examine_with_owner(HANDLE file, struct stat *out)
+{
     if (examine(file, out) != 0) return -1;
-    if (!GetVolumeInformationByHandleW(file, NULL, 0, NULL, NULL, &features, NULL, 0) ||
-        !(features & FILE_PERSISTENT_ACLS))
-        return 0;
-    if (S_ISDIR(out->st_mode)) out->st_uid = sdb__windows_owner(file, true);
-    else if (sdb__windows_has_own_access_list(file)) out->st_mode &= ~(mode_t)(S_IRWXG | S_IRWXO);
+    if (S_ISDIR(out->st_mode)) {
+        const uid_t owner = sdb__windows_owner(file, true);
+
+        if (owner != out->st_uid && keeps_access_lists(file)) out->st_uid = owner;
+    } else if (sdb__windows_has_own_access_list(file) && keeps_access_lists(file)) {
+        out->st_mode &= ~(mode_t)(S_IRWXG | S_IRWXO);
+    }
     return 0;
 }
 

@@ -52,7 +52,9 @@ class Entry:
             self.steps.add((difference.case, difference.number))
         return bool(used)
 
-    def problems(self) -> list[str]:
+    def problems(self, is_upper_bound: bool = False) -> list[str]:
+        if is_upper_bound and len(self.steps) < self.count:
+            return []
         found = [f"{self.place}: nothing differs in {pattern}"
                  for pattern in self.patterns if pattern not in self.used_patterns]
         if len(self.steps) != self.count:
