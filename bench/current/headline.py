@@ -17,14 +17,16 @@ from pathlib import Path
 
 import headline_tables as tables
 from bench_process import describe
+from headline_applications import SUITES as APPLICATION_SUITES, applications
 from headline_script import script
 
 TOP = Path(__file__).resolve().parents[2]
 PAGES = ["docs/performance.md", "README.md", "docs/performance-jobs.md"]
 PARTS: dict[str, Callable[..., None]] = {
-    "jobs": tables.jobs, "sweeps": tables.sweeps, "values": tables.values,
-    "tpch": tables.tpch, "tpcds": tables.tpcds, "clickbench": tables.clickbench,
-    "retail": tables.retail, "script": script}
+    "applications": applications, "jobs": tables.jobs, "sweeps": tables.sweeps,
+    "values": tables.values, "tpch": tables.tpch, "tpcds": tables.tpcds,
+    "clickbench": tables.clickbench, "retail": tables.retail, "script": script}
+SUITES = {"applications": APPLICATION_SUITES, "sweeps": ["functions", "statements"]}
 DUCKDB_PARTS = {"tpch", "tpcds", "clickbench", "retail"}
 TRIAL_ROWS = {"jobs": "^one commit for each INSERT|^printf", "functions": "abs|upper",
               "statements": "PRAGMA"}
@@ -32,9 +34,14 @@ TRIAL_ROWS = {"jobs": "^one commit for each INSERT|^printf", "functions": "abs|u
 
 def command(options: argparse.Namespace, suite: str, scratch: str) -> list[str | Path]:
     build, trial = options.build, options.trial
+    libraries = [build / ".libs/libsdb-sqlite3.so", options.peers / "lib/libsqlite3.so.0"]
+    if suite in APPLICATION_SUITES:
+        program = "compiled.py" if suite.startswith("compiled") else "everyday.py"
+        return [sys.executable, "-B", TOP / "bench/everyday" / program, *libraries,
+                "--suite=applications", "--tuned", *["--cpu"] * suite.endswith("-cpu"),
+                *(["--runs=1", "--only=mail"] if trial else [])]
     if suite in TRIAL_ROWS:
-        return [sys.executable, "-B", TOP / "bench/everyday/everyday.py",
-                build / ".libs/libsdb-sqlite3.so", options.peers / "lib/libsqlite3.so.0",
+        return [sys.executable, "-B", TOP / "bench/everyday/everyday.py", *libraries,
                 f"--suite={suite}", *(["--runs=1", "--only", TRIAL_ROWS[suite]] if trial else [])]
     if suite == "values":
         return [build / "bench/current/value_sizes", scratch, "1" if trial else "64"]
@@ -111,8 +118,7 @@ def main() -> None:
     options = parse_options()
     target = options.out if options.trial else TOP
     options.out.mkdir(parents=True, exist_ok=True)
-    outputs = {part: [measure(options, suite)
-                      for suite in (["functions", "statements"] if part == "sweeps" else [part])]
+    outputs = {part: [measure(options, suite) for suite in SUITES.get(part, [part])]
                for part in options.parts}
     pages = tables.Pages(*((TOP / name).read_text("utf-8") for name in PAGES))
     for part, texts in outputs.items():

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Puts the table of script_jobs.py, and its ratios, into the performance pages and the README."""
-import statistics
-
-from headline_tables import Pages, peer_version
+from headline_tables import Pages, peer_version, summary_cells
 from job_list import JOBS, MMAP, NO_LOG, PEERS, contenders, option_of, published_engines
 from job_table import (FAILED, HEADER, KEY_COLUMNS, TREES, WRITER_TOLERANCE, Comparison, Ratio,
                        Rows, compare, comparisons, ratio_table)
@@ -11,7 +9,7 @@ from markdown_tables import find, read_rows, replace_block, table
 ANCHOR = "the-jobs-of-benchmarksh"
 PEER_NAMES = {"lmdb": "LMDB", "rocksdb": "RocksDB"}
 OPTION_NAMES = {MMAP: "mapped", NO_LOG: "without a log"}
-# The engine, job and size of each row of the first table. The README quotes them too.
+# The engine, job and size of each row of the first table.
 HEADLINES = {"Get in RAM": ("sdb", "readrandom", "ram"),
              "A seek and 10 steps in RAM": ("sdb", "fwdrange", "ram"),
              "Cursor steps over 4 KiB values": ("sdb", "scan4k", "cached"),
@@ -44,19 +42,21 @@ def put_headline(pages: Pages, label: str, result: Comparison, peer: str) -> Non
     work = (f"{label}, {OPTION_NAMES[option_of(result.name, result.size)]} "
             f"(default: {cpu_ratio(result.default):.2f})")
     pages.headline(label, (f"[{work}](#{ANCHOR})", peer, ratio))
-    pages.quote(label, "performance", peer, ratio, work)
 
 
-def put_mean(pages: Pages, engine: str, results: list[Comparison], peer: str) -> None:
+def put_mean(pages: Pages, engine: str, results: list[Comparison], peer: str) -> str:
+    """Returns the sentence that introduces the engine's table."""
     # Beyond RAM, the bound on the page cache handicaps LMDB, which would inflate the mean.
-    mean = statistics.geometric_mean(cpu_ratio(result.default) for result in results
-                                     if engine != "sdb" or result.size != "10x")
+    results = [result for result in results if engine != "sdb" or result.size != "10x"]
+    ratios = [result.default for result in results if result.default]
+    figures = summary_cells([ratio.wall for ratio in ratios], [ratio.cpu for ratio in ratios])
     worst = min(results, key=lambda result: cpu_ratio(result.default))
-    label, lowest = f"{TREES[engine]}: default options", f"{cpu_ratio(worst.default):.2f}"
-    pages.headline(label, (f"[{label}](#{ANCHOR}), mean", peer, f"{mean:.2f}"),
-                   (f"Worst: {worst.name}, {worst.data}", peer, lowest))
-    pages.quote(f"{label}, mean", "performance", peer, f"{mean:.2f}")
-    pages.quote(f"{TREES[engine]}: the worst job", "performance", peer, lowest)
+    tree, label = TREES[engine], f"{TREES[engine]}: default options"
+    pages.headline(label, (f"[{label}](#{ANCHOR}), mean", peer, figures[2]),
+                   (f"Worst: {worst.name}, {worst.data}", peer, figures[3]))
+    pages.quote(tree, (f"[{len(results)} key-value jobs, {tree}](docs/performance.md#{ANCHOR})",
+                       peer, *figures, ""))
+    return f"The {tree} against {peer}. By wall time, the mean of the defaults is {figures[0]}."
 
 
 def script(pages: Pages, text: str) -> None:
@@ -65,10 +65,9 @@ def script(pages: Pages, text: str) -> None:
     for label, (engine, name, size) in HEADLINES.items():
         put_headline(pages, label, compare(rows, engine, name, size, "1"), peers[engine])
     paragraphs = [find(r"^The data and .*\n.*", text)[0]]
-    for engine, tree in TREES.items():
+    for engine in TREES:
         results = comparisons(rows, engine)
-        put_mean(pages, engine, results, peers[engine])
-        paragraphs += [f"The {tree} against {peers[engine]}:", ratio_table(results)]
+        paragraphs += [put_mean(pages, engine, results, peers[engine]), ratio_table(results)]
     if any("†" in paragraph for paragraph in paragraphs):
         paragraphs.append(f"A † marks readers whose background writers differed by over "
                           f"{WRITER_TOLERANCE:.0%} in rate. Such a ratio compares unequal work.")

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Puts the output of each headline benchmark into the performance page and the README."""
+import statistics
 from dataclasses import dataclass
 
 from markdown_tables import find, read_rows, replace_block, replace_rows, table
 
 LONG_QUERY_MS = 50
+QUERY_COLUMNS = 7
 
 
 @dataclass
@@ -28,10 +30,24 @@ class Pages:
         text = "\n\n".join([*paragraphs, f"Measured with {self.version} on {self.machine}."])
         self.performance = replace_block(self.performance, name, text)
 
-    def quote(self, label: str, anchor: str, peer: str, ratio: str, work: str = "") -> None:
-        """Updates the README's row with this label."""
-        link = f"[{work or label}](docs/performance.md#{anchor})"
-        self.readme = replace_rows(self.readme, label, [(link, peer, ratio)])
+    def quote(self, label: str, *rows: tuple[str, ...]) -> None:
+        """Updates the README's rows, from the first that has this label."""
+        self.readme = replace_rows(self.readme, label, rows)
+
+
+def summary_cells(wall: list[float], cpu: list[float]) -> list[str]:
+    """Returns the mean and the worst ratio by wall time, and then by CPU time."""
+    return [f"{figure(ratios):.2f}" for ratios in (wall, cpu)
+            for figure in (statistics.geometric_mean, min)]
+
+
+def quote_queries(pages: Pages, suite: str, peer: str, rows: list[list[str]]) -> str:
+    """Updates a suite's row in the README, and returns its figures as a sentence."""
+    figures = summary_cells(*([float(cells[column]) for cells in rows] for column in (3, -1)))
+    pages.quote(suite, (f"[{len(rows)} queries of {suite}](docs/performance.md#{suite.lower()})",
+                        peer, *figures, ""))
+    return (f"The mean ratio of a query is {figures[0]}. By CPU time it is {figures[2]}, and the "
+            f"worst is {figures[3]}.")
 
 
 def by_ratio(rows: list[list[str]]) -> list[list[str]]:
@@ -64,11 +80,6 @@ def jobs(pages: Pages, text: str) -> None:
     pages.block("jobs", f"{pages.version} is slower than {peer} {slower} jobs.",
                 table(["Work", "Ratio to SQLite", "sdb's memory, MiB", "SQLite's memory, MiB"],
                       [[cells[0], *cells[3:]] for cells in reversed(rows)]))
-    pages.quote("everyday SQL jobs", "performance", peer, mean(text),
-                f"{len(rows)} everyday SQL jobs, mean")
-    pages.quote("A commit for each `INSERT`", "everyday-work", peer,
-                pick(rows, "one commit for each INSERT")[3])
-    pages.quote("The worst job", "everyday-work", peer, worst[3], f"The worst job: {worst[0]}")
 
 
 def sweeps(pages: Pages, functions: str, statements: str) -> None:
@@ -106,17 +117,17 @@ def values(pages: Pages, text: str) -> None:
     header = [f"{peer}: {phase}" for peer in ("LMDB", "RocksDB") for phase in phases.values()]
     pages.block("values", f"The cells are ratios of {pages.version} to {lmdb} and {rocksdb}.",
                 table(["Value", *header], grid, 0))
-    pages.quote("Getting cached values of 256 bytes", "value-sizes", lmdb, pick(grid, "256 B")[1])
 
 
 def tpch(pages: Pages, text: str) -> None:
-    rows = read_rows(text, 5)
+    rows = read_rows(text, 6)
     queries = by_ratio([cells for cells in rows if cells[0].startswith("q")])
     total, size = pick(rows, "sum of 22 queries"), pick(rows, "file, MB")
     pages.headline("TPC-H queries", ("[TPC-H queries](#tpc-h), all 22 together",
                                      peer_version("DuckDB", text), total[3]))
     pages.block("tpch", f"{pages.version} takes {total[1]} ms for the 22 queries. "
                 f"Its file has {size[1]} MB, and DuckDB's {size[2]} MB.",
+                quote_queries(pages, "TPC-H", peer_version("DuckDB", text), queries),
                 table(["Work", "Ratio to DuckDB"], [("loading", pick(rows, "load, s")[3]),
                                                     ("best query", queries[-1][3]),
                                                     ("worst query", queries[0][3])]),
@@ -125,15 +136,16 @@ def tpch(pages: Pages, text: str) -> None:
 
 def worst_query(text: str) -> tuple[str, list[str]]:
     """Returns the worst long query or, if none is long, the worst query. The label says which."""
-    rows = by_ratio(read_rows(text, 6))
+    rows = by_ratio(read_rows(text, QUERY_COLUMNS))
     long = [cells for cells in rows if max(float(cells[1]), float(cells[2])) > LONG_QUERY_MS]
     return ("Worst long", long[0]) if long else ("Worst", rows[0])
 
 
-def worst_queries(pages: Pages, suite: str, text: str) -> None:
-    rows, size = by_ratio(read_rows(text, 6)), int(find(r"^(\d+) rows", text)[1])
+def worst_queries(pages: Pages, suite: str, text: str, *summary: str) -> None:
+    rows, size = by_ratio(read_rows(text, QUERY_COLUMNS)), int(find(r"^(\d+) rows", text)[1])
     slower = sum(float(cells[3]) < 1 for cells in rows)
-    pages.block(suite, f"On {size:,} rows, sdb is slower in {slower} of {len(rows)} queries. "
+    pages.block(suite, *summary,
+                f"On {size:,} rows, sdb is slower in {slower} of {len(rows)} queries. "
                 "These have the lowest ratios:",
                 table(["Query", "sdb, ms", "DuckDB, ms", "Ratio"], [row[:4] for row in rows[:3]]))
 
@@ -144,16 +156,14 @@ def tpcds(pages: Pages, text: str) -> None:
                    ("[TPC-DS queries](#tpc-ds), mean", peer, mean(text)),
                    (f"[{label} TPC-DS query](#tpc-ds)", peer, worst[3]))
     worst_queries(pages, "tpcds", text)
-    pages.quote("TPC-DS queries on generated data, mean", "performance", peer, mean(text))
 
 
 def clickbench(pages: Pages, text: str) -> None:
-    rows, peer = by_ratio(read_rows(text, 6)), peer_version("DuckDB", text)
+    rows, peer = by_ratio(read_rows(text, QUERY_COLUMNS)), peer_version("DuckDB", text)
     pages.headline("ClickBench queries",
                    ("[ClickBench queries](#clickbench), mean", peer, mean(text)),
                    ("[Worst ClickBench query](#clickbench)", peer, rows[0][3]))
-    worst_queries(pages, "clickbench", text)
-    pages.quote("The worst ClickBench query", "performance", peer, rows[0][3])
+    worst_queries(pages, "clickbench", text, quote_queries(pages, "ClickBench", peer, rows))
 
 
 def retail(pages: Pages, text: str) -> None:

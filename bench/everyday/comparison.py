@@ -97,7 +97,8 @@ class Table:
         self.ratios: list[list[float]] = []
         self.memory_ratios: list[float] = []
         titles = ["sdb, ms", "SQLite, ms", "ratio", *["sdb, MiB", "SQLite, MiB"] * has_memory,
-                  *(f"{peer}, {what}" for peer in self.peers[1:] for what in ("ms", "ratio"))]
+                  *(f"{peer}, {what}" for peer in self.peers[1:]
+                    for what in ("ms", "ratio", *["MiB"] * has_memory))]
         self.columns = len(titles)
         print(f"| work | {' | '.join(titles)} |\n|---|{'--:|' * self.columns}")
 
@@ -112,13 +113,14 @@ class Table:
         by_engine = list(zip(*turns))
         ours, *theirs = (statistics.median(run.seconds for run in runs) for runs in by_engine)
         self.ratios.append([seconds / ours for seconds in theirs])
+        peaks = [max(run.peak_mib for run in runs) for runs in by_engine]
         cells = [f"{ours * 1e3:.1f}"]
-        for seconds in theirs:
-            cells += [f"{seconds * 1e3:.1f}", f"{seconds / ours:.2f}"]
+        for seconds, peak in zip(theirs, peaks[1:]):
+            cells += [f"{seconds * 1e3:.1f}", f"{seconds / ours:.2f}",
+                      *[f"{peak:.0f}"] * self.has_memory]
         if self.has_memory:
-            peaks = [max(run.peak_mib for run in runs) for runs in by_engine[:2]]
             self.memory_ratios.append(peaks[0] / peaks[1])
-            cells[3:3] = [f"{peak:.0f}" for peak in peaks]
+            cells.insert(3, f"{peaks[0]:.0f}")
         self.print_row(name, cells)
 
     def print_means(self) -> None:

@@ -4,7 +4,7 @@ import random
 from dataclasses import replace
 
 from bench_process import Run, Sample
-from headline import PAGES, PARTS, TOP
+from headline import PAGES, PARTS, SUITES, TOP
 from headline_tables import Pages
 from job_list import JOBS, contenders, published_engines
 from job_table import figures
@@ -13,7 +13,8 @@ HEAD = ("10 rows SQLite 9.1 lmdb 9.2 rocksdb 9.3 DuckDB v9.4 geometric mean 7.77
         "Machine: an abacus.\nEngines: sdb 9.0.1.\n"
         "The data and each engine's budget: 1 MiB.\nOptions: none.\n"
         "Within 1 MB.\n| header |\n|---|\n")
-QUERIES = "| q1 short | 9 | 1 | 0.11 | 5 | right |\n| q2 slow | 90 | 30 | 0.33 | 5 | right |\n"
+QUERIES = ("| q1 short | 9 | 1 | 0.11 | 5 | right | 0.50 |\n"
+           "| q2 slow | 90 | 30 | 0.33 | 5 | right | 8.00 |\n")
 CPU_NS = {"sdb": 400, "sdb-lsm": 100, "lmdb": 200, "rocksdb": 300}
 
 
@@ -30,6 +31,9 @@ def script_row(size, name, who):
 SCRIPT = "".join(script_row(size, name, who) for name, job in JOBS.items() for size in job.published
                  for who in contenders(name, size, published_engines(name, size), True))
 CASES = {
+    "applications": ("| a | 1 | 8 | 8.00 | 40 | 10 | 2 | 2.00 | 20 |\n"
+                     "| b | 2 | 1 | 0.50 | 10 | 10 | 1 | 0.50 | 20 |\n",
+                     "| Worst application: b (Python) | SQLite 9.1, tuned | 0.50 |"),
     "script": (SCRIPT, "| readwhilewriting | in RAM | `--mmap_read` | 1.00 † | 1.00 † | 0.50 † | "
                        "1.00 † |\n"),
     "jobs": ("| one commit for each INSERT | 1 | 12 | 12.00 | 3 | 4 |\n"
@@ -40,7 +44,7 @@ CASES = {
                        for work in ("get, read all", "get, read 8 bytes", "cursor, read 8 bytes",
                                     "get, first pass")),
                "| Cursor step, worst size: 1 MiB | LMDB 9.2 | 0.5 |"),
-    "tpch": ("".join(f"| {name} | 1 | 2 | 2.00 | |\n"
+    "tpch": ("".join(f"| {name} | 1 | 2 | 2.00 | | 3.00 |\n"
                      for name in ("q01", "sum of 22 queries", "load, s", "file, MB")),
              "together | DuckDB 9.4 | 2.00 |"),
     "tpcds": (QUERIES, "#tpc-ds) | DuckDB 9.4 | 0.33 |"),
@@ -51,7 +55,7 @@ CASES = {
 
 def apply(pages: Pages, part: str, text: str) -> None:
     pages.read_setup(text)
-    PARTS[part](pages, *[text] * (2 if part == "sweeps" else 1))
+    PARTS[part](pages, *[text] * len(SUITES.get(part, [part])))
 
 
 def check_incomplete_script_is_refused(pages: Pages) -> None:
@@ -83,7 +87,11 @@ def main() -> None:
     first_table = next(text for text in pages.performance.split("\n\n") if text.startswith("|"))
     for line in first_table.splitlines()[2:]:
         assert line.endswith("| sdb 9.0 |"), f"make bench-headline does not measure {line}"
-    assert "| SQLite 9.1 | 7.77 |" in pages.readme
+    for cells in ("| SQLite 9.1, default | 2.00 | 0.50 | 2.00 | 0.50 | 2.0 times, at most 4.0 |",
+                  "| SQLite 9.1, tuned | 1.00 | 0.50 | 1.00 | 0.50 | 1.0 times, at most 2.0 |",
+                  "| LMDB 9.2 | 1.00 | 1.00 | 0.50 | 0.50 |",
+                  "| DuckDB 9.4 | 0.19 | 0.11 | 2.00 | 0.50 |"):
+        assert cells in pages.readme, cells
     for line in pages.readme.splitlines():
         if line.startswith("|") and "performance.md#" in line:
             assert " 9." in line.split("|")[2], f"make bench-headline does not measure {line}"

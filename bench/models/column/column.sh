@@ -66,6 +66,14 @@ queries()
     "$build/bench/models/column/column_queries" "$1" "$threads" "$2" "$2" "$3" "$4" q_sqlite/*.sql
 }
 
+# their_medians BY_CPU: prints each query's median milliseconds in DuckDB's log
+their_medians()
+{
+    awk -v runs="$runs" -v by_cpu="$1" '/^Run Time/ {
+        printf "q%02d %f\n", n / runs + 1, (by_cpu ? $7 + $9 : $5) * 1000; n++ }' theirs.log |
+        sort -k1,1 -k2,2n | awk -v runs="$runs" '(NR - 1) % runs == int(runs / 2)'
+}
+
 # agree A B MARGIN: the files have the same rows; numbers may differ by MARGIN or in the 10th digit
 agree()
 {
@@ -111,15 +119,15 @@ if command -v duckdb >/dev/null; then
             for _ in $(seq "$runs"); do echo ".read $query"; done
         done
     } | duckdb -bail peer.duckdb >theirs.log || exit 1
-    awk -v runs="$runs" '/^Run Time/ { printf "q%02d %f\n", n / runs + 1, $5 * 1000; n++ }' \
-        theirs.log | sort -k1,1 -k2,2n |
-        awk -v runs="$runs" '(NR - 1) % runs == int(runs / 2)' >theirs.times
+    their_medians 0 >theirs.times
+    their_medians 1 >theirs.cpu
 else
     echo "DuckDB is skipped: there is no duckdb on PATH"
     reference='row tables' their_load=0 their_size=0
     { cat schema_sqlite.sql && imports; } | "$build/sdb" rows.sdb || exit 1
     queries rows.sdb 0 0 theirs >/dev/null || exit 1
     : >theirs.times
+    : >theirs.cpu
 fi
 queries column.sdb "$((memory / 2))" 1 limited >limited.times || exit 1
 if $is_published; then
@@ -145,14 +153,19 @@ echo "TPC-H, scale $scale, no indexes, $prices, $threads threads; ms, medians of
 echo "Answers are compared with $reference. Above 1, the ratio favours sdb."
 echo
 awk -v load="$load $their_load" -v size="$size $their_size" -v memory="$memory" '
-    function row(name, a, b, digits, note) {
-        printf "| %s | %." digits "f | %s | %s | %s |\n", name, a,
-            b ? sprintf("%." digits "f", b) : "skipped", b ? sprintf("%.2f", b / a) : "", note
+    function row(name, a, b, digits, note, by_cpu) {
+        printf "| %s | %." digits "f | %s | %s | %s | %s |\n", name, a,
+            b ? sprintf("%." digits "f", b) : "skipped", b ? sprintf("%.2f", b / a) : "", note,
+            by_cpu ? sprintf("%.2f", by_cpu) : ""
     }
-    BEGIN { print "| | sdb | DuckDB | ratio | answer |\n|---|--:|--:|--:|---|" }
+    BEGIN {
+        print "| | sdb | DuckDB | ratio | answer | ratio by CPU time |\n|---|--:|--:|--:|---|--:|"
+    }
+    FILENAME == "ours.times" { cpu[$1] = $3 }
     FILENAME != "verdicts" { time[FILENAME, $1] = $2; next }
     {
-        row($1, time["ours.times", $1], time["theirs.times", $1], 1, $2)
+        row($1, time["ours.times", $1], time["theirs.times", $1], 1, $2,
+            cpu[$1] ? time["theirs.cpu", $1] / cpu[$1] : 0)
         ours += time["ours.times", $1]; theirs += time["theirs.times", $1]
         limited += time["limited.times", $1]; right += $2 == "right"
     }
@@ -163,4 +176,4 @@ awk -v load="$load $their_load" -v size="$size $their_size" -v memory="$memory" 
         printf "\nWithin %d MB the queries take %.0f ms, and the process peaks at %d MB.\n",
             memory, limited, time["limited.times", "peak"]
         exit right != 22
-    }' ours.times theirs.times limited.times verdicts
+    }' ours.times theirs.times theirs.cpu limited.times verdicts

@@ -4,10 +4,11 @@
 
 DuckDB generates each suite's tables as CSV, and both engines load them with the same types. Each
 query has the same text for both, and its title says if sdb runs it in the standard dialect. It runs
-once for its answer, and then several times for the median elapsed time, during which its rows are
-fetched but not formatted. A wrong answer or an error makes the exit status 1.
+once for its answer, and then several times for the median elapsed and CPU times, during which its
+rows are fetched but not formatted. A wrong answer or an error makes the exit status 1.
 """
 import argparse
+import ctypes
 import itertools
 import math
 import os
@@ -20,6 +21,7 @@ import tempfile
 import time
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 import tpcds
 
@@ -35,6 +37,11 @@ class Query:
     name: str
     title: str
     text: str
+
+
+class Times(NamedTuple):
+    elapsed_ms: float
+    cpu_ms: float
 
 
 def read_queries(options: argparse.Namespace, suite: str) -> list[Query]:
@@ -79,32 +86,36 @@ class Peer:
         self.process = subprocess.Popen(
             [options.duckdb, "-bail", "-readonly", str(folder / "peer.duckdb")], text=True,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=folder)
+        clock = ctypes.c_int()
+        if ctypes.CDLL(None).clock_getcpuclockid(self.process.pid, ctypes.byref(clock)):
+            sys.exit("cannot read DuckDB's CPU time")
+        self.cpu_clock = clock.value
         self.run(f"SET threads = {options.threads};\n.headers off\n.nullvalue ''")
         self.run("SET default_null_order = 'nulls_first_on_asc_last_on_desc';")
         if folder.name.startswith("tpcds"):
             self.run("SET integer_division = true;")
 
-    def run(self, script: str) -> float:
-        """Returns the elapsed milliseconds."""
+    def run(self, script: str) -> Times:
         assert self.process.stdin and self.process.stdout
-        begun = time.perf_counter()
+        cpu_before, begun = time.clock_gettime(self.cpu_clock), time.perf_counter()
         self.process.stdin.write(f"{script}\n.print done\n")
         self.process.stdin.flush()
         if self.process.stdout.readline() != "done\n":
             sys.exit(f"DuckDB failed on: {script}")
-        return (time.perf_counter() - begun) * 1000
+        return Times((time.perf_counter() - begun) * 1000,
+                     (time.clock_gettime(self.cpu_clock) - cpu_before) * 1000)
 
-    def measure(self, query: Query, runs: int, answer: Path) -> float:
+    def measure(self, query: Query, runs: int, answer: Path) -> Times:
         self.run(f".mode list\n.output '{answer}'\n{query.text}\n.output\n.mode trash")
-        return statistics.median(self.run(query.text) for _ in range(runs))
+        return Times(*map(statistics.median, zip(*(self.run(query.text) for _ in range(runs)))))
 
     def close(self) -> None:
         self.process.communicate()
 
 
 def measure_sdb(options: argparse.Namespace, folder: Path, query: Query,
-                scratch: Path) -> tuple[float, int] | None:
-    """Returns the milliseconds and the peak memory in MB, or None after an error."""
+                scratch: Path) -> tuple[Times, int] | None:
+    """Returns the times and the peak memory in MB, or None after an error."""
     path = scratch / "ours.sql"
     is_standard = query.title.endswith("in the standard dialect")
     path.write_text("/* sdb:standard */ " * is_standard + query.text)
@@ -114,7 +125,7 @@ def measure_sdb(options: argparse.Namespace, folder: Path, query: Query,
          str(options.threads), half, half, str(options.runs), scratch, path],
         text=True, stdout=subprocess.PIPE, check=False, cwd=folder)
     words = done.stdout.split()
-    return None if done.returncode else (float(words[1]), int(words[-1]))
+    return None if done.returncode else (Times(float(words[1]), float(words[2])), int(words[-1]))
 
 
 def same_value(ours: str, theirs: str) -> bool:
@@ -151,14 +162,15 @@ def run_suite(options: argparse.Namespace, suite: str, folder: Path, scratch: Pa
     slow: list[tuple[float, str]] = []
     right = peak = 0
     peer = Peer(options, folder)
-    print(f"\n| {suite} | sdb | DuckDB | ratio | peak MB | answer |\n|---|--:|--:|--:|--:|---|")
+    print(f"\n| {suite} | sdb | DuckDB | ratio | peak MB | answer | ratio by CPU time |\n"
+          "|---|--:|--:|--:|--:|---|--:|")
     for query in queries:
-        theirs = peer.measure(query, options.runs, scratch / "theirs.out")
+        theirs, their_cpu = peer.measure(query, options.runs, scratch / "theirs.out")
         measured = measure_sdb(options, folder, query, scratch)
         if not measured:
-            print(f"| {query.name} {query.title} | | {theirs:.1f} | | | FAILED |", flush=True)
+            print(f"| {query.name} {query.title} | | {theirs:.1f} | | | FAILED | |", flush=True)
             continue
-        ours, memory = measured
+        (ours, our_cpu), memory = measured
         is_right = same_answer(scratch / "ours.out", scratch / "theirs.out")
         right += is_right
         peak = max(peak, memory)
@@ -166,7 +178,8 @@ def run_suite(options: argparse.Namespace, suite: str, folder: Path, scratch: Pa
         if max(ours, theirs) > SLOW_MS:
             slow.append((ratios[-1], query.name))
         print(f"| {query.name} {query.title} | {ours:.1f} | {theirs:.1f} | {ratios[-1]:.2f} | "
-              f"{memory} | {'right' if is_right else 'WRONG'} |", flush=True)
+              f"{memory} | {'right' if is_right else 'WRONG'} | "
+              f"{their_cpu / max(our_cpu, 0.01):.2f} |", flush=True)
     peer.close()
     print(f"\n{suite}: {right} of {len(queries)} right", end="")
     if ratios:
