@@ -101,7 +101,7 @@ def main(docs: Path, sdb: str) -> None:
     else:
         print('site: the settings and routes are left out, because this sdb has no server')
     (docs / FOLDER).mkdir()
-    links = '### Complete lists\n\n'
+    links = '## Complete lists\n\n'
     for name, text in pages.items():
         (docs / FOLDER / name).write_text(text, encoding='utf-8')
         links += f'- [{text.splitlines()[0][2:]}]({FOLDER}/{name})\n'

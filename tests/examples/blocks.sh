@@ -90,6 +90,7 @@ has()
     lmdb) command -v mdb_load >/dev/null ;;
     ldb) command -v ldb >/dev/null ;;
     sqlite) grep -q 'define HAVE_SQLITE_FILES 1' "$build/config.h" ;;
+    sqlite3) has cc && has sqlite && command -v sqlite3 >/dev/null ;;
     esac
 }
 

@@ -27,7 +27,7 @@ END
 untested()
 {
     needs='aws|cc|ceph|graphql|grpc|libcurl|minio|python|redis|server|sqlite|websockets'
-    awk -v needs="$needs|amalgamation|cargo|cmake|go|ldb|lmdb" \
+    awk -v needs="$needs|amalgamation|cargo|cmake|go|ldb|lmdb|sqlite3" \
         -v programs="$top/$programs" \
         -v readme="$top/README.md" -v languages="$(cut -d' ' -f1 languages | paste -sd'|')" '
         NR == FNR { split($0, cells, "\t"); excepted[cells[1]] = 1; next }
