@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # build.sh OUTPUT [PACKAGE]: builds the manual and the C reference as a static site, and checks its
 # links. PACKAGE is the folder that `make wasm` fills. The "Try sdb" page is left out without it.
-# $SDB is the program that lists the commands, settings and routes, which are left out without it.
+# $SDB is the program that generates the lists of commands, settings, routes and metrics.
 #
 # It needs no configured build. OUTPUT must be new, empty or an earlier site, which is replaced.
 set -eu
@@ -34,7 +34,7 @@ fi
 if [ -n "${SDB:-}" ]; then
     python3 -B "$here/generated_pages.py" "$temp/pages" "$SDB"
 else
-    echo "site: the lists of commands, settings and routes are left out, because SDB is not set"
+    echo "site: SDB is not set, so the commands, settings, routes and metrics are not listed"
 fi
 # It also covers the scripts and icons that the theme bundles.
 theme_notice=/usr/share/doc/mkdocs-material/copyright

@@ -1,20 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
-"""generated_pages.py PAGES SDB: adds the pages of all commands, settings and HTTP routes.
+"""generated_pages.py PAGES SDB: adds the lists of all commands, settings, HTTP routes and metrics.
 
-Each comes from the program SDB: from its help, its --show-config, and the OpenAPI description of
-a server that runs on loopback meanwhile. The staged index gets a link to each.
+Each comes from the program SDB: from its help, its --show-config, and the OpenAPI description and
+/metrics of servers that run on loopback meanwhile. The metrics are appended to their page. Each
+other list is a new page, to which the staged index gets a link.
 """
-import http.client
 import json
 import re
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 from typing import Any
 
+import server_metrics
+from loopback_server import request, serve
+
 FOLDER = 'generated'
 NEXT_PART = '## Internals'
+METRICS_PAGE = 'server/monitoring.md'
+SOURCE = Path(__file__).resolve().parents[2]
 
 
 def escaped(text: str) -> str:
@@ -57,19 +61,8 @@ def settings_page(sdb: str) -> str:
 
 
 def api_description(sdb: str) -> Any:
-    with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
-            [sdb, 'serve', f'{folder}/empty.sdb', '--listen', '127.0.0.1:0', '--no-auth', '--chat',
-             '--json', '--set', 'log.level=error'], stdout=subprocess.PIPE) as server:
-        try:
-            assert server.stdout
-            addresses = server.stdout.readline()
-            if not addresses:
-                sys.exit('site: sdb serve did not start')
-            connection = http.client.HTTPConnection(json.loads(addresses)['http'], timeout=60)
-            connection.request('GET', '/v1/openapi.json')
-            return json.load(connection.getresponse())
-        finally:
-            server.terminate()
+    with serve(sdb, '--chat') as addresses:
+        return json.loads(request(addresses['http'], 'GET', '/v1/openapi.json'))
 
 
 def route_row(method: str, path: str, operation: Any) -> list[str]:
@@ -94,12 +87,26 @@ def routes_page(sdb: str) -> str:
     return page
 
 
+def metrics_sections(sdb: str) -> str:
+    metrics = server_metrics.collect(sdb)
+    if missing := server_metrics.unlisted(SOURCE, metrics):
+        sys.exit('\n'.join(['site: no set-up in server_metrics.py shows these metrics:', *missing]))
+    setups: dict[str, list[list[str]]] = {}
+    for name, metric in metrics.items():
+        setups.setdefault(metric.setup, []).append(
+            [code(name), metric.type, ', '.join(map(code, metric.labels)), escaped(metric.meaning)])
+    return ''.join(f'\n### {setup}\n\n{table(["metric", "type", "labels", "meaning"], rows)}'
+                   for setup, rows in setups.items())
+
+
 def main(docs: Path, sdb: str) -> None:
     pages = {'commands.md': commands_page(sdb)}
     if '### sdb serve\n' in pages['commands.md']:
         pages |= {'settings.md': settings_page(sdb), 'routes.md': routes_page(sdb)}
+        with (docs / METRICS_PAGE).open('a', encoding='utf-8') as page:
+            page.write(metrics_sections(sdb))
     else:
-        print('site: the settings and routes are left out, because this sdb has no server')
+        print('site: the settings, routes and metrics are left out, as this sdb has no server')
     (docs / FOLDER).mkdir()
     links = '## Complete lists\n\n'
     for name, text in pages.items():
