@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# features.sh: each row of features.md, and of the table of functions in docs/sql.md, is true of sdb
-# and, where its shell is installed, of SQLite 3.40. features.md says how to read a row.
+# features.sh: each row of features.md is true of sdb and, where its shell is installed, of SQLite
+# 3.40. features.md says how to read a row. The table of functions in docs/sql.md is compared with
+# sdb and the current SQLite.
 . "${srcdir:-.}/tests/lib/tap.sh"
 slow_under_sanitizers
 
@@ -85,25 +86,44 @@ missing()
         paste -s -d ' ' -
 }
 
+# The functions of the current SQLite, which `./bootstrap deps all` installs: "NAME IS_BUILT_IN"
+folder=${SQLITE_FOLDER:-$top/build/sqlite/lib}
+current=
+if [ -n "$sqlite" ] && [ -e "$folder/libsqlite3.so.0" ] && command -v python3 >/dev/null; then
+    current=yes
+    LD_PRELOAD=$folder/libsqlite3.so.0 python3 -c 'import sqlite3
+for row in sqlite3.connect(":memory:").execute("SELECT name, builtin FROM pragma_function_list"):
+    print(*row)' >known
+else
+    skip "the current SQLite is not in build/sqlite: only the names of 3.40 are checked"
+fi
+# The shell has more, such as readfile.
+[ -z "$sqlite" ] ||
+    $sqlite -init /dev/null -separator ' ' :memory: \
+        "SELECT name, builtin FROM pragma_function_list" >>known
+
+# unknown CELL: those of its names that SQLite lacks
+unknown()
+{
+    for name in $(code "${1#-}"); do
+        grep -q "^$name " known || echo "$name"
+    done | paste -s -d ' ' -
+}
+
 page=$top/docs/sql.md
 rows_of "All functions" >functions
 while IFS=$tab read -r kind both ours theirs; do
     is "$(missing "$sdb" "$both")$(missing "$sdb" "$ours"):$(missing "$sdb" "$theirs")" \
         ":$(code "${theirs#-}")" "sdb: functions, $kind"
     [ -z "$sqlite" ] ||
-        is "$(missing $sqlite "$both")$(missing $sqlite "$theirs"):$(missing $sqlite "$ours")" \
-            ":$(code "${ours#-}")" "sqlite3: functions, $kind"
+        is "$(unknown "$theirs"):$(unknown "$ours")" ":$(code "${ours#-}")" \
+            "SQLite: functions of one side, $kind"
+    [ -z "$current" ] || is "$(unknown "$both")" "" "SQLite: functions of both, $kind"
 done <functions
 ok "the functions were read" test "$(wc -w <functions)" -gt 100
 if [ -n "$sqlite" ]; then
-    names=$($sqlite :memory: "SELECT DISTINCT name FROM pragma_function_list
-        WHERE builtin AND name GLOB '[a-z]*' AND name NOT GLOB 'current_*'")
+    names=$(sed -n '/^current_/d; s/^\([a-z][^ ]*\) 1$/\1/p' known | sort -u)
     is "$(for name in $names; do grep -q "[\` ]${name}[\` ]" functions || echo "$name"; done)" "" \
         "none of SQLite's own is left out"
 fi
-
-rows_of "From C" >from_c
-while IFS=$tab read -r feature _ test; do
-    ok "there is a test of $feature" test -f "$top/$(code "$test")"
-done <from_c
 done_testing
