@@ -2,7 +2,7 @@
 """Puts the whole applications, in Python and in C, into the performance page and the README."""
 import statistics
 
-from headline_tables import Pages, peer_version, summary_cells
+from headline_tables import Pages, peer_version, summary_cells, summary_sentence
 from markdown_tables import read_rows, table
 
 # Each suite runs by wall time, and again by CPU time.
@@ -37,7 +37,7 @@ def applications(pages: Pages, python: str, python_cpu: str, c: str, c_cpu: str)
                       (f"Worst application: {worst[0]}", peer, figures[1])]
         summaries.append((f"[{work}](docs/performance.md#{ANCHOR})", peer, *figures,
                           f"{factor:.1f} times, at most {max(factors):.1f}"))
-        means.append(f"Against the {name} SQLite, the mean by CPU time is {figures[2]}. sdb needs "
+        means.append(f"- **Against the {name} SQLite.** {summary_sentence(figures)} sdb needs "
                      f"{factor:.1f} times its memory in the mean, and at most {max(factors):.1f}.")
     pages.headline("whole applications", *headlines)
     pages.quote("whole applications", *summaries)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Puts the table of script_jobs.py, and its ratios, into the performance pages and the README."""
-from headline_tables import Pages, peer_version, summary_cells
+from headline_tables import Pages, peer_version, summary_cells, summary_sentence
 from job_list import JOBS, MMAP, NO_LOG, PEERS, contenders, option_of, published_engines
 from job_table import (FAILED, HEADER, KEY_COLUMNS, TREES, WRITER_TOLERANCE, Comparison, Ratio,
                        Rows, compare, comparisons, ratio_table)
@@ -56,7 +56,7 @@ def put_mean(pages: Pages, engine: str, results: list[Comparison], peer: str) ->
                    (f"Worst: {worst.name}, {worst.data}", peer, figures[3]))
     pages.quote(tree, (f"[{len(results)} key-value jobs, {tree}](docs/performance.md#{ANCHOR})",
                        peer, *figures, ""))
-    return f"The {tree} against {peer}. By wall time, the mean of the defaults is {figures[0]}."
+    return f"**The {tree} against {peer}, with the default options.** {summary_sentence(figures)}"
 
 
 def script(pages: Pages, text: str) -> None:

@@ -41,13 +41,17 @@ def summary_cells(wall: list[float], cpu: list[float]) -> list[str]:
             for figure in (statistics.geometric_mean, min)]
 
 
+def summary_sentence(figures: list[str]) -> str:
+    return (f"The mean ratio is {figures[0]}, and the worst {figures[1]}. "
+            f"By CPU time they are {figures[2]} and {figures[3]}.")
+
+
 def quote_queries(pages: Pages, suite: str, peer: str, rows: list[list[str]]) -> str:
     """Updates a suite's row in the README, and returns its figures as a sentence."""
     figures = summary_cells(*([float(cells[column]) for cells in rows] for column in (3, -1)))
     pages.quote(suite, (f"[{len(rows)} queries of {suite}](docs/performance.md#{suite.lower()})",
                         peer, *figures, ""))
-    return (f"The mean ratio of a query is {figures[0]}. By CPU time it is {figures[2]}, and the "
-            f"worst is {figures[3]}.")
+    return summary_sentence(figures)
 
 
 def by_ratio(rows: list[list[str]]) -> list[list[str]]:

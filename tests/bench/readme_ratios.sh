@@ -15,10 +15,11 @@ section()
 
 sed -n '/^## Speed/,/^## /{/^|/p;}' "$top/README.md" | tail -n +3 >rows
 ok "the README has a table of ratios" test -s rows
-while IFS='|' read -r _ link _ ratio _; do
+while IFS='|' read -r _ link _ mean worst cpu_mean cpu_worst _; do
     anchor=${link#*performance.md#}
     anchor=${anchor%%)*}
     section "$anchor" >text
-    ok "the ratio${ratio}is in the section $anchor" grep -qF "|$ratio|" text
+    ok "the ratios of$link are in the section $anchor" grep -qF \
+        "is${mean% }, and the worst${worst% }. By CPU time they are${cpu_mean}and${cpu_worst% }." text
 done <rows
 done_testing
