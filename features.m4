@@ -33,7 +33,8 @@ SDB_FEATURE([column], [], [index/column sql-lite-frontend/models/column
 SDB_FEATURE([parquet], [import], [engine/formats/parquet sql-lite-frontend/files/parquet
   tools/commands/files/parquet], [sql:parquet tool:parquet], [read_parquet], [.parquet
   export:--row-group shell:export:--row-group export:--parquet-version
-  shell:export:--parquet-version export:--nanoseconds shell:export:--nanoseconds])
+  shell:export:--parquet-version export:--nanoseconds shell:export:--nanoseconds export:--geometry
+  shell:export:--geometry])
 SDB_FEATURE([series], [], [index/series sql-lite-frontend/models/series
   tools/commands/models/series], [sql:series tool:series], [series series_* time_bucket* epoch_ns
   first last increase rate interpolate locf], [.influx .lp .lp.gz .lp.zst import:--precision

@@ -55,7 +55,6 @@ enum { IN_0_3 = 1, IN_0_4_0 = 2, IN_0_5_0 = 4 };
     X(LEGACY_EMPTY_COLUMNS_AS_TEXT, "empty_columns_as_text", IN_0_4_0)                             \
     X(LEGACY_STRICT_ARROW_TABLES, "strict_arrow_tables", IN_0_4_0)                                 \
     X(LEGACY_CORRUPT_PARQUET, "corrupt_parquet", IN_0_4_0)                                         \
-    X(LEGACY_PARQUET_PLAIN_GEOMETRY, "parquet_plain_geometry", IN_0_3 | IN_0_4_0 | IN_0_5_0)       \
     /* storage */                                                                                  \
     X(LEGACY_LENIENT_RESTORE, "lenient_restore", IN_0_4_0)                                         \
     X(LEGACY_DROPPED_KEYSPACE_STATUS, "dropped_keyspace_status", IN_0_4_0)                         \

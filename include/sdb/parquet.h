@@ -26,6 +26,11 @@ typedef enum sdb_parquet_codec {
     SDB_PARQUET_BROTLI
 } sdb_parquet_codec;
 
+enum {
+    /* Write geometries as GEOMETRY or GEOGRAPHY, and as GeoParquet, instead of as plain binary. */
+    SDB_PARQUET_GEOMETRY = 1 << 0
+};
+
 /* Zero in a field selects its default. Begin with SDB_PARQUET_OPTIONS_INIT. */
 typedef struct sdb_parquet_options {
     size_t size;             /* sizeof(sdb_parquet_options) */
@@ -37,11 +42,12 @@ typedef struct sdb_parquet_options {
     uint64_t row_group_rows;
     /* Nonzero: all times are in nanoseconds, which limits timestamps to the years 1678 to 2261. */
     unsigned nanoseconds;
+    uint64_t flags; /* SDB_PARQUET_GEOMETRY */
 } sdb_parquet_options;
 
 #ifdef __cplusplus
 #define SDB_PARQUET_OPTIONS_INIT                                                                   \
-    sdb_parquet_options{sizeof(sdb_parquet_options), SDB_PARQUET_ZSTD, 0, 0, 0, 0}
+    sdb_parquet_options{sizeof(sdb_parquet_options), SDB_PARQUET_ZSTD, 0, 0, 0, 0, 0}
 #else
 #define SDB_PARQUET_OPTIONS_INIT ((sdb_parquet_options){.size = sizeof(sdb_parquet_options)})
 #endif

@@ -58,9 +58,9 @@ struct sql_feature {
     sdb_status (*open_file)(const char *path, const sdb_encryption_key *key, sdb_db **out_db);
     /* Runs a COPY statement, and may run others for it. */
     sdb_status (*copy)(struct sdb_stmt *stmt);
-    /* Writes the rows of COPY TO in `file_format`. `compression` may be NULL. */
+    /* COPY TO in `file_format`. `compression` may be NULL; `flags` are those of sdb/import.h. */
     sdb_status (*write_file)(struct sdb_stmt *query, const char *path, const char *compression,
-                             uint64_t *out_rows);
+                             unsigned flags, uint64_t *out_rows);
     const char *file_format;
     const struct import_hooks *import; /* method/import_hooks.h */
     /* Adds the shadow tables of a virtual table, if it is its own (pragma/catalog_shadow.h). */

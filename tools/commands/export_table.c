@@ -74,8 +74,8 @@ static int take_table_options(struct table_export *job, const char *target)
         (args_has(args, OPTION_SEPARATOR) || args_has(args, OPTION_NO_HEADER)))
         return tool_misuse(job->tool, "--separator and --no-header apply only to csv and tsv");
     if (args_has(args, OPTION_COMPRESSION) ||
-        args_any(args, "row-group,parquet-version,nanoseconds"))
-        return tool_misuse(job->tool, "--nanoseconds, --compression, --row-group and "
+        args_any(args, "row-group,parquet-version,nanoseconds,geometry"))
+        return tool_misuse(job->tool, "--geometry, --nanoseconds, --compression, --row-group and "
                            "--parquet-version apply only to parquet");
     if (args_has(args, OPTION_GUARD) && args_has(args, OPTION_RAW))
         return tool_misuse(job->tool, "--guard and --raw cannot be used together");

@@ -59,9 +59,10 @@ static sdb_status take_copy_option(struct copy_job *job, const struct item *opti
         job->csv_option = job->csv_option ? job->csv_option : name;
     else if (IS_ONE_OF(name, "delimiter", "delim", "sep", "separator", "null", "nullstr", "raw"))
         job->csv_option = name;
-    else if (!job->copy->is_from && !IS_ONE_OF(name, "format", "compression", "array", "exact"))
+    else if (!job->copy->is_from &&
+             !IS_ONE_OF(name, "format", "compression", "array", "exact", "geometry"))
         return FAIL(SDB_INVALID, "COPY TO has no option %s; the options are FORMAT, HEADER, "
-                    "DELIMITER, NULL, RAW, ARRAY, EXACT and COMPRESSION", name);
+                    "DELIMITER, NULL, RAW, ARRAY, EXACT, GEOMETRY and COMPRESSION", name);
     TRY(copy_option_text(job, option, &value));
     if (IS_ONE_OF(name, "array") || (IS_ONE_OF(name, "exact") && !job->copy->is_from)) {
         bool *is_on = IS_ONE_OF(name, "array") ? &job->is_array : &job->is_exact;
@@ -216,10 +217,13 @@ static sdb_status write_copy(struct copy_job *job, sdb_stmt *query)
         job->csv_option = NULL;
     if (job->csv_option && !IS_ONE_OF(format, "csv", "tsv"))
         return FAIL(SDB_INVALID, "the option %s applies only to CSV", job->csv_option);
+    if (job->options.flags & SDB_IMPORT_GEOMETRY && !IS_ONE_OF(format, "parquet"))
+        return FAIL(SDB_INVALID, "the option GEOMETRY applies only to Parquet");
     if (sdb__export_choose(&text, format)) return copy_to_text(job, query, &text);
     EACH_FEATURE(feature)
         if ((*feature)->write_file && IS_ONE_OF(format, (*feature)->file_format))
-            return (*feature)->write_file(query, job->copy->path, job->compression, &job->rows);
+            return (*feature)->write_file(query, job->copy->path, job->compression,
+                                          job->options.flags, &job->rows);
     (void)snprintf(reader, sizeof reader, "read_%s", format);
     return FAIL(SDB_INVALID, "COPY cannot write %s files, but it can write CSV%s", format,
                 sdb__feature_hint(reader));

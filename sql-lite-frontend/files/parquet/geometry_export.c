@@ -8,16 +8,13 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_crs.h"
-#include "engine/legacy/behaviors.h"
-#include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/types/typing.h"
 
 enum { GEOMETRY_WARNING_SIZE = 400 };
 
-bool sdb__geometry_is_exported(const sdb_sql *sql, const struct fact *column)
+bool sdb__geometry_is_exported(const struct fact *column)
 {
-    return (column->is_geometry || column->strict.flags & TYPE_GEOGRAPHY) &&
-           geometry_codec_find() && !legacy(sql, LEGACY_PARQUET_PLAIN_GEOMETRY);
+    return column->is_geometry || column->strict.flags & TYPE_GEOGRAPHY;
 }
 
 void sdb__geometry_export_begin(const struct fact *column, struct parquet_field *field,

@@ -23,8 +23,8 @@ struct geometry_column {
     bool has_values;
 };
 
-/* Whether a result column is to be written as a geometry, unless it holds text. */
-bool sdb__geometry_is_exported(const sdb_sql *sql, const struct fact *column);
+/* Whether a result column is a geometry for SDB_PARQUET_GEOMETRY, unless it holds text. */
+bool sdb__geometry_is_exported(const struct fact *column);
 void sdb__geometry_export_begin(const struct fact *column, struct parquet_field *field,
                                 struct geometry_column *out);
 /* Replaces the values of row group `group` by ISO WKB in `scratch`, unless the column is binary. */

@@ -11,13 +11,14 @@
 static const struct method *const parquet_methods[] = {&sdb__read_parquet, NULL};
 
 static sdb_status write_parquet_file(sdb_stmt *query, const char *path, const char *compression,
-                                     uint64_t *out_rows)
+                                     unsigned flags, uint64_t *out_rows)
 {
     static const char *const codecs[] = {"zstd", "none", "snappy", "gzip", "lz4", "brotli"};
     sdb_parquet_options options = SDB_PARQUET_OPTIONS_INIT;
     struct output_file file;
     sdb_status status;
 
+    if (flags & SDB_IMPORT_GEOMETRY) options.flags |= SDB_PARQUET_GEOMETRY;
     while (compression && ascii_casecmp(codecs[options.codec], compression) != 0)
         if (options.codec++ == SDB_PARQUET_BROTLI)
             return FAIL(SDB_INVALID, "COMPRESSION must be none, snappy, lz4, gzip, zstd or brotli");

@@ -24,7 +24,7 @@ struct exporter {
     sdb_stmt *stmt;
     struct ArrowArrayStream stream;
     struct parquet_writer writer;
-    bool uses_nanos;
+    bool uses_nanos, converts_geometries;
     struct arena arena;
     struct geometry_column *geometries; /* by field */
     struct arena wkb;                   /* the converted values of one of those */
@@ -65,6 +65,11 @@ static sdb_status apply_options(struct exporter *e, const sdb_parquet_options *g
         return FAIL(SDB_INVALID, "the Parquet version must be 1 or 2, got %u", o.version);
     if (o.row_group_rows > GROUP_ROWS_MAX)
         return FAIL(SDB_INVALID, "a row group can have at most %d rows", GROUP_ROWS_MAX);
+    if (o.flags & ~(uint64_t)SDB_PARQUET_GEOMETRY)
+        return FAIL(SDB_INVALID, "unknown Parquet flags %#llx", (unsigned long long)o.flags);
+    e->converts_geometries = o.flags & SDB_PARQUET_GEOMETRY;
+    if (e->converts_geometries && !geometry_codec_find())
+        return FAIL(SDB_INVALID, "the option geometry needs a build with the feature geo");
     e->writer.codec = codecs[o.codec].codec;
     e->writer.level = o.level;
     e->writer.is_version_2 = o.version == 2;
@@ -189,8 +194,8 @@ static sdb_status describe_geometries(struct exporter *e)
 
         while (top && top->parent) top = top->parent;
         if (i && (!top || top->first_field == i)) column++;
-        if (!top && fields[i].type.kind == KIND_BLOB &&
-            sdb__geometry_is_exported(e->stmt->sql, column))
+        if (e->converts_geometries && !top && fields[i].type.kind == KIND_BLOB &&
+            sdb__geometry_is_exported(column))
             sdb__geometry_export_begin(column, &fields[i], &e->geometries[i]);
     }
     return SDB_OK;

@@ -28,7 +28,7 @@ is_unchanged() { # what
 }
 exports() { # the type of g, its rows, a pattern for the warning, what
     fill "$1" "$2"
-    run "$sdb" t.sdb "COPY t TO 'f.parquet'"
+    run "$sdb" t.sdb "COPY t TO 'f.parquet' (GEOMETRY)"
     like "$status:$err" "0:$3" "$4: the export succeeds"
 }
 round_trips() { # the type of g, its rows, what, a pattern for a warning
@@ -87,7 +87,7 @@ for form in "ST_AsBinary(ST_Point(1, 2), 'XDR')" "ST_AsBinary('POINT Z(1 2 3)')"
     is_unchanged "$form"
 done
 
-in_groups() { run "$sdb" export t.sdb f.parquet --table t --row-group 1 --force "$@"; }
+in_groups() { run "$sdb" export t.sdb f.parquet --table t --row-group 1 --force --geometry; }
 z="'SRID=4326;POINT Z(1 2 3)'::geometry"
 for late in "ST_Point(1, 2, 3857)" "ST_Point(1, 2)" "x''" "ST_Point(1, 95, 4326)" \
     "ST_AsBinary($z)" "'POINT(1 2)'::BLOB"; do
@@ -97,9 +97,23 @@ for late in "ST_Point(1, 2, 3857)" "ST_Point(1, 2)" "x''" "ST_Point(1, 95, 4326)
     is_form binary "makes the column plain binary"
     is_unchanged "and it"
 done
-in_groups --compatibility 0.5.0
-is_unchanged "with the behavior of 0.5.0, a column"
-is "$(grep -ac sdb:converted f.parquet)" 0 "and is not converted"
+is_plain() { # what
+    is "$status:$err:$(grep -ac -e sdb:converted -e '"encoding":"WKB"' f.parquet)" 0::0 \
+        "$1 writes plain binary"
+    is_unchanged "which"
+}
+fill geometry "(ST_Point(1, 2, 3857))"
+run "$sdb" export t.sdb f.parquet --table t --force
+is_plain "by default, sdb export"
+for options in "" "(GEOMETRY false)"; do
+    run "$sdb" t.sdb "COPY t TO 'f.parquet' $options"
+    is_plain "COPY TO $options"
+done
+run "$sdb" t.sdb "export f.parquet --table t --force --geometry"
+is_form standard "the shell's export has the option"
+gives "COPY t TO 'f.csv' (GEOMETRY)" "*GEOMETRY applies only to Parquet*" "COPY refuses it for CSV"
+run "$sdb" export t.sdb f.csv --table t --geometry
+like "$status:$err" "2:*--geometry*only to parquet*" "and so does sdb export"
 fill geometry "(ST_Point(1, 2, 4326)), (x'')"
 in_groups
 LC_ALL=C sed 's/\[\[0,4326,1]]/[[7,4326,1]]/' f.parquet >damaged.parquet
@@ -111,17 +125,15 @@ in_groups
 is_unchanged "text that begins with NULL"
 fill geometry "(NULL), (ST_Point(1, 2, 3857)), (NULL), (ST_Point(3, 4, 3857))"
 run "$sdb" export t.sdb f.parquet --query "SELECT g::geometry AS g FROM t" --row-group 1 --force \
-    --parquet-version 2
+    --parquet-version 2 --geometry
 is_unchanged "a cast column that begins with NULL"
 gives "SELECT ST_X(g) FROM 'f.parquet' WHERE g = ST_Point(3, 4, 3857)" 3.0 "a filter finds a value"
 run "$sdb" t.sdb "import f.parquet --table u" "COPY u FROM 'f.parquet'" \
     "SELECT type, (SELECT sum(ST_SRID(g) = 3857) FROM u) FROM pragma_table_info('u')"
 like "$out$err" "*GEOMETRY|4" "sdb import and COPY FROM keep the type and SRID"
-gives "PRAGMA compatibility = '0.5.0'; SELECT max(ST_SRID(g)) FROM 'f.parquet'" 3857 \
-    "the behavior of 0.5.0 loses no SRID"
 
 writes() { # a query, standard or binary
-    "$sdb" t.sdb "COPY ($1) TO 'f.parquet'"
+    "$sdb" t.sdb "COPY ($1) TO 'f.parquet' (GEOMETRY)"
     is_form "$2" "$2: $1"
 }
 writes "SELECT ST_Centroid(g) FROM t" standard
@@ -129,11 +141,13 @@ writes "SELECT 'POINT(1 2)'::geometry" standard
 writes "SELECT * FROM (SELECT coalesce(NULL, g) FROM t UNION ALL SELECT NULL) ORDER BY 1" standard
 writes "SELECT g::geometry FROM t WHERE 0" standard
 writes "SELECT ST_AsBinary(g) AS a, ST_AsEWKB(g) AS b, list_value(g::BLOB) AS c FROM t" binary
-gives "COPY (SELECT {'a': 1, 'b': list_value(2)} AS s, g, x'00' AS b FROM t) TO 'f.parquet';
+gives "COPY (SELECT {'a': 1, 'b': list_value(2)} AS s, g, x'00' AS b FROM t)
+    TO 'f.parquet' (GEOMETRY);
     SELECT max(ST_SRID(g)), hex(max(b)) FROM 'f.parquet'" "3857|00" "a geometry follows a struct"
 is_form standard "and is GeoParquet"
-gives "COPY (SELECT ST_Point(value % 3, 2, 3857) AS g FROM generate_series(1, 3000)) TO 'a.parquet';
-    COPY (SELECT ST_Point(1, 2, 4326) AS g) TO 'b.parquet';
+gives "COPY (SELECT ST_Point(value % 3, 2, 3857) AS g FROM generate_series(1, 3000))
+    TO 'a.parquet' (GEOMETRY);
+    COPY (SELECT ST_Point(1, 2, 4326) AS g) TO 'b.parquet' (GEOMETRY);
     SELECT ST_SRID(g), sum(ST_X(g)) FROM '[ab].parquet' GROUP BY 1" "3857|3000.0 4326|1.0" \
     "the values of each file get its SRID, also from a dictionary"
 

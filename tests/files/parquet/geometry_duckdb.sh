@@ -22,19 +22,19 @@ duck_wkb() { duck "SELECT coalesce(hex(ST_AsWKB(g)), '') FROM $1"; }
 for rows in "$shapes" "$with_m"; do
     for type in geometry "geometry(Geometry, 4326)" "geometry(Geometry, 3857)" geography; do
         "$sdb" :memory: "COPY (SELECT ST_SetSRID(g, ST_SRID('POINT(0 0)'::$type))::${type%(*} AS g
-            FROM ($(query "$rows" geometry))) TO 'f.parquet'"
+            FROM ($(query "$rows" geometry))) TO 'f.parquet' (GEOMETRY)"
         is "$(duck "SELECT DISTINCT typeof(g)[:8] FROM 'f.parquet'"; duck_wkb "'f.parquet'")" \
             "$(echo GEOMETRY; duck_wkb "($(query "$rows" geometry))")" "DuckDB reads a $type"
     done
 done
-"$sdb" :memory: "COPY (SELECT ST_Point(1, 2, 4326) AS g) TO 'f.parquet'"
+"$sdb" :memory: "COPY (SELECT ST_Point(1, 2, 4326) AS g) TO 'f.parquet' (GEOMETRY)"
 is "$(duck "SELECT ST_CRS(g) FROM 'f.parquet' WHERE g && 'POINT(1 2)'::GEOMETRY")" OGC:CRS84 \
     "it gets the default CRS, and its filter finds the value"
 is "$(duck "SELECT count(stats_min_value), count(stats_max_value), sum(stats_null_count)
     FROM parquet_metadata('f.parquet')")" "0|0|0" "a geometry has no minimum or maximum"
 
 has_proj=$("$sdb" :memory: "SELECT ST_SRID(ST_Transform(ST_Point(0, 51, 4326), 27700))" 2>/dev/null)
-"$sdb" :memory: "COPY (SELECT ST_Point(1, 2, 27700) AS g) TO 'uk.parquet'"
+"$sdb" :memory: "COPY (SELECT ST_Point(1, 2, 27700) AS g) TO 'uk.parquet' (GEOMETRY)"
 for version in V1 V2 BOTH NONE; do
     rows=$with_m
     [ $version != V1 ] || rows=$shapes # a column with M would be plain binary

@@ -64,6 +64,7 @@ static int take_parquet_options(const struct tool *tool, const struct args *args
     if (!done && version > 2) done = tool_misuse(tool, "--parquet-version is 1 or 2");
     out->version = (unsigned)version;
     out->nanoseconds = args_given(args, "nanoseconds");
+    if (args_given(args, "geometry")) out->flags |= SDB_PARQUET_GEOMETRY;
     if (done || !args_has(args, OPTION_COMPRESSION)) return done;
     return take_compression(tool, args_text(args, OPTION_COMPRESSION), out);
 }
@@ -118,6 +119,8 @@ static const struct tool_option parquet_tool_options[] = {
     {"parquet-version", "1|2", "2 writes version 2 pages and delta encodings (default 1)",
      .commands = "export,shell:export"},
     {"nanoseconds", NULL, "write all times to Parquet in nanoseconds",
+     .commands = "export,shell:export"},
+    {"geometry", NULL, "write geometries as Parquet's own types, and as GeoParquet",
      .commands = "export,shell:export"},
     {0},
 };
