@@ -295,8 +295,10 @@ void sdb__type_plain_param(struct parse *p, struct expr **at, struct strict type
     } else if (storage == VALUE_TEXT) {
         const struct strict spelled = strict_of(sdb__expr_spelled_type(p, *at));
 
+        /* A write keeps the zone. A query returns the same instant, as it does for a literal. */
         if (spelled.type == STRICT_TIMESTAMP && type.type != STRICT_TIMESTAMPTZ &&
-            (*at)->is_output && !param->drops_zone && sdb__param_has(p, *at, EXCESS_ZONE))
+            (*at)->is_output && p->statement->kind != STATEMENT_SELECT && !param->drops_zone &&
+            sdb__param_has(p, *at, EXCESS_ZONE))
             return;
         if (strict_is_datetime(type) && strict_is_datetime(spelled))
             sdb__expr_coerce(p, at, spelled);

@@ -221,16 +221,20 @@ START_TEST(a_text_column_keeps_the_zone_of_a_bound_time)
 }
 END_TEST
 
-START_TEST(a_timestamp_does_not_take_the_zone_of_bound_text)
+START_TEST(bound_text_beside_a_timestamp_is_stored_with_its_zone)
 {
     const char *choice = "SELECT coalesce(?, TIMESTAMP '2024-01-01')";
     const char *write = "UPDATE t SET s = ? RETURNING s";
 
-    ck_assert_str_eq(with_bound(choice, NULL, ZONED), ZONED);
+    ck_assert_str_eq(with_bound(choice, NULL, ZONED), "2024-01-31 21:30:00");
+    DO("CREATE TABLE untyped(v)");
+    ck_assert_str_eq(with_bound("INSERT INTO untyped VALUES (coalesce(?, TIMESTAMP '2024-01-01')) "
+                                "RETURNING v", NULL, ZONED), ZONED);
     ck_assert_str_eq(with_bound("SELECT TIMESTAMP '2024-01-31 22:00' > coalesce(?, TIMESTAMP "
                                 "'2024-01-01')", NULL, ZONED), "1");
+    DO(AS_0_4);
+    ck_assert_str_eq(with_bound(choice, NULL, ZONED), ZONED);
     DO("PRAGMA compatibility = '0.5.0'");
-    ck_assert_str_eq(with_bound(choice, NULL, ZONED), "2024-01-31 21:30:00");
     ck_assert_str_eq(with_bound(write, "TIMESTAMPTZ", ZONED), "2024-01-31 21:30:00");
 }
 END_TEST
@@ -291,7 +295,7 @@ int main(void)
     tcase_add_test(cases, a_long_bound_number_passes_whole_beside_an_integer);
     tcase_add_loop_test(cases, only_the_column_converts_bound_text, 0, 2);
     tcase_add_loop_test(cases, a_text_column_keeps_the_zone_of_a_bound_time, 0, 2);
-    tcase_add_test(cases, a_timestamp_does_not_take_the_zone_of_bound_text);
+    tcase_add_test(cases, bound_text_beside_a_timestamp_is_stored_with_its_zone);
     tcase_add_test(cases, the_option_lets_a_cte_read_itself);
     tcase_add_test(cases, the_option_selects_the_standard_write_order);
     tcase_add_loop_test(cases, the_option_does_not_warn_of_stored_values, 0, 2);
