@@ -59,7 +59,6 @@ enum { IN_0_3 = 1, IN_0_4_0 = 2, IN_0_5_0 = 4 };
     X(LEGACY_LENIENT_RESTORE, "lenient_restore", IN_0_4_0)                                         \
     X(LEGACY_DROPPED_KEYSPACE_STATUS, "dropped_keyspace_status", IN_0_4_0)                         \
     X(LEGACY_CHANGE_STREAMS, "change_streams", IN_0_4_0)                                           \
-    X(LEGACY_KEPT_DELETIONS, "kept_deletions", IN_0_3 | IN_0_4_0 | IN_0_5_0)                       \
     X(LEGACY_RAW_LARGE_VALUES, "raw_large_values", IN_0_3 | IN_0_4_0 | IN_0_5_0)                   \
     X(LEGACY_IGNORED_MMAP_SIZE, "ignored_mmap_size", IN_0_3 | IN_0_4_0 | IN_0_5_0)                 \
     X(LEGACY_GROWING_CACHE, "growing_cache", IN_0_4_0)                                             \

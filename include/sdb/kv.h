@@ -12,8 +12,7 @@
  *     Any number of them, reading and writing, run at once; none waits for another. If two that
  *     overlap in time change the same key, the first to commit wins and the other's commit answers
  *     SDB_CONFLICT: run it again (sdb_txn_run does). That is snapshot isolation; for more,
- *     SDB_TXN_SERIALIZABLE. Under snapshot isolation, a transaction that creates and deletes over
- *     1,024 keys may forget the others, which then cause no conflict.
+ *     SDB_TXN_SERIALIZABLE.
  *   - A transaction and its cursors are used by one thread at a time; different transactions by
  *     any threads at once.
  *   - What a commit changed is seen by transactions that begin from then on, perhaps a moment

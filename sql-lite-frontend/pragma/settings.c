@@ -497,6 +497,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(foreign_key_list, LISTS, .tell = NULL)                                                       \
     X(foreign_keys, PLANS, .tell = tell_switch, .set = set_foreign_keys,                           \
       .number = AT(pragmas.references))                                                            \
+    X(forget_deleted, 0, SWITCH(pragmas.forgets_deleted))                                          \
     X(fp_digits, 0, .tell = tell_digits, .set = set_digits)                                        \
     X(freelist_count, OF_DATABASE, FIGURE(FREE_PAGES))                                             \
     X(full_column_names, 0, FIXED(0))                                                              \

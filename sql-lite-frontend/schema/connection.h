@@ -6,6 +6,7 @@
 #include <sdb/access.h>
 #include <sdb/connection.h>
 #include <sdb/hook.h>
+#include <sdb/txn.h>
 #include <stdatomic.h>
 
 #include "engine/batch/memory_pool.h"
@@ -154,7 +155,7 @@ struct sql_pragmas {
     bool ignores_checks;            /* ignore_check_constraints */
     bool bears_mistakes;            /* writable_schema: ALTER skips invalid definitions */
     bool recursive_triggers, query_only, count_changes;
-    uint8_t unused; /* 0, in place of padding */
+    bool forgets_deleted;           /* forget_deleted */
 };
 
 struct sdb_sql {
@@ -335,7 +336,7 @@ static inline sdb_status session_descend(struct sdb_sql *sql)
  */
 static inline unsigned sdb__session_writing(const struct sdb_sql *sql)
 {
-    return SDB_TXN_WRITE |
+    return SDB_TXN_WRITE | (sql->pragmas.forgets_deleted ? SDB_TXN_FORGET_DELETED : 0u) |
            (sql->pragmas.references || sql->serializable ? SDB_TXN_SERIALIZABLE : 0u);
 }
 

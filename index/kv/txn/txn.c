@@ -30,6 +30,7 @@
  */
 #include <assert.h>
 #include <inttypes.h>
+#include <sdb/txn.h>
 #include <sdb/share.h>
 #include <stdlib.h>
 #include <string.h>
@@ -140,12 +141,6 @@ static inline bool can_conflict(unsigned flags)
     return (flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)) == SDB_TXN_WRITE;
 }
 
-static inline bool forgets_keys(const sdb_db *db, unsigned flags)
-{
-    return can_conflict(flags) && !legacy_has(db->legacy, LEGACY_KEPT_DELETIONS) &&
-           !legacy_has(db->legacy, LEGACY_CHANGE_STREAMS);
-}
-
 /* In a guest, it reads what `like` reads, unless that is NULL. */
 static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_txn **out_txn)
 {
@@ -173,7 +168,7 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     }
     txn->holds_file = holds_file;
     txn->priority_hold = priority_hold;
-    txn->flags = flags;
+    txn->flags = flags & ~SDB_TXN_FORGET_DELETED; /* which a guest must not send to its owner */
     txn->durability = SDB_DURABILITY_DEFAULT;
     txn->own_ms = 0;
     txn->expiry.time_ms = time_ms;
@@ -183,7 +178,8 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     txn->must_abort = false;
     txn->writes.indexed = !(flags & SDB_TXN_BATCH);
     txn->writes.keeps_unread = flags && legacy_has(db->legacy, LEGACY_CHANGE_STREAMS);
-    txn->writes.forgetting = (struct forgetting){.txn = forgets_keys(db, flags) ? txn : NULL};
+    txn->writes.forgetting =
+        (struct forgetting){.txn = flags & SDB_TXN_FORGET_DELETED ? txn : NULL};
     begin_reads(txn);
     if (db->host && flags && txn->has_snapshot) sdb__host_publish_writer(txn);
     status = db->guest ? sdb__guest_begin(txn, like) : SDB_OK;
@@ -201,8 +197,10 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
 sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
 {
     if (!db || !out_txn) return FAIL(SDB_INVALID, "sdb_txn_begin: an argument is NULL");
-    if (flags & ~(unsigned)(SDB_TXN_WRITE | SDB_TXN_BATCH | SDB_TXN_SERIALIZABLE))
+    if (flags & ~(SDB_TXN_WRITE | SDB_TXN_BATCH | SDB_TXN_SERIALIZABLE | SDB_TXN_FORGET_DELETED))
         return FAIL(SDB_INVALID, "sdb_txn_begin: unknown flags %#x", flags);
+    if (flags & SDB_TXN_FORGET_DELETED && !can_conflict(flags))
+        return FAIL(SDB_INVALID, "SDB_TXN_FORGET_DELETED needs SDB_TXN_WRITE, and no batch");
     assert(sdb__thread_may_wait());
     if (flags && (db->options.flags & SDB_OPEN_LAZY)) sdb__share_end_laziness(db);
     if (can_conflict(flags) && priority_is_taken(db)) TRY(sdb__priority_before_begin(db));

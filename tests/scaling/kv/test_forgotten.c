@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * test_forgotten.c: a large transaction forgets the keys that it has created and deleted, and no
- * others. A queue in it costs the same at any length.
+ * test_forgotten.c: on request, a large transaction forgets the keys that it has created and
+ * deleted, and no others. A queue in it costs the same at any length.
  */
 #include <sdb/txn.h>
 
@@ -12,6 +12,7 @@
 #include "tests/index/kv/kv_fixture.h"
 
 enum { KEYS = 200, MARKS_MAX = 4, KEPT = 1024, CHURN = 60000 };
+enum { FORGETS = SDB_TXN_WRITE | SDB_TXN_FORGET_DELETED };
 enum { TREE, UNREAD, LSM, KEYSPACES };
 
 /* The value of each key; 0: it has none. */
@@ -26,13 +27,12 @@ static struct io *io;
 static sdb_db *db;
 static sdb_keyspace *keyspaces[KEYSPACES];
 
-static void open_with(uint64_t txn_memory_bytes, const char *compatibility)
+static void open_with(uint64_t txn_memory_bytes)
 {
     options = kv_options(4096);
     allocator = kv_ledger_allocator(&ledger);
     options.allocator = &allocator;
     options.txn_memory_bytes = txn_memory_bytes;
-    options.compatibility = compatibility;
     io = kv_disk(1);
     db = kv_open(io, &options);
     keyspaces[TREE] = kv_keyspace(db, "tree");
@@ -100,9 +100,9 @@ static void churn(sdb_txn *txn, int keyspace, uint64_t first, uint64_t count)
 }
 
 /* A transaction that has used up the deletions that are always kept. */
-static sdb_txn *begin_forgetful(unsigned flags)
+static sdb_txn *begin_forgetful(void)
 {
-    sdb_txn *txn = kv_begin(db, flags);
+    sdb_txn *txn = kv_begin(db, FORGETS);
 
     txn->writes.forgetting.kept = KEPT;
     return txn;
@@ -176,14 +176,14 @@ START_TEST(random_changes_and_savepoints_match_a_model)
     uint64_t marks[MARKS_MAX], state = suite_seed("forgotten", (uint64_t)_i + 1);
     unsigned mark_count = 0;
 
-    open_with(0, NULL);
+    open_with(0);
     model = (struct contents){0};
     sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
 
     for (unsigned i = 0; i < KEYSPACES * KEYS; i += 7)
         put(txn, (int)(i / KEYS), i % KEYS, model.values[i / KEYS][i % KEYS] = 1);
     OK(sdb_txn_commit(txn));
-    txn = begin_forgetful(SDB_TXN_WRITE);
+    txn = begin_forgetful();
     for (unsigned step = 0; step < 15000; step++) {
         const unsigned what = (unsigned)(random_next(&state) % 2000);
 
@@ -221,9 +221,9 @@ START_TEST(created_and_deleted_keys_take_bounded_memory)
     const int keyspace = _i / 4;
     uint64_t outer, inner, memory_max = 0;
 
-    open_with(0, NULL);
+    open_with(0);
     put(NULL, keyspace, CHURN / 2, 1);
-    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+    sdb_txn *txn = kv_begin(db, FORGETS);
 
     if (has_outer) OK(sdb_savepoint_set(txn, &outer));
     for (uint64_t i = 10; i < CHURN; i++) {
@@ -250,8 +250,8 @@ START_TEST(created_and_deleted_large_values_take_bounded_memory)
     const size_t sizes[] = {500, 3000, 20000, sizeof value}, size = sizes[_i];
     uint64_t memory_max = 0;
 
-    open_with(0, NULL);
-    sdb_txn *txn = begin_forgetful(SDB_TXN_WRITE);
+    open_with(0);
+    sdb_txn *txn = begin_forgetful();
 
     for (uint64_t i = 0; i < 100 * sizeof value / size * 3; i++) {
         MUST(sdb_put(txn, keyspaces[UNREAD], key_of(i), (sdb_slice){value, size}));
@@ -268,8 +268,8 @@ END_TEST
 
 START_TEST(a_keyspace_that_the_transaction_created_forgets_too)
 {
-    open_with(0, NULL);
-    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+    open_with(0);
+    sdb_txn *txn = kv_begin(db, FORGETS);
 
     OK(sdb_txn_keyspace_create(txn, "new", NULL, &keyspaces[TREE]));
     churn(txn, TREE, 0, CHURN);
@@ -283,8 +283,8 @@ END_TEST
 
 START_TEST(keys_that_were_spilled_are_forgotten_when_runs_merge)
 {
-    open_with((uint64_t)64 * KIB, NULL);
-    sdb_txn *txn = begin_forgetful(SDB_TXN_WRITE);
+    open_with((uint64_t)64 * KIB);
+    sdb_txn *txn = begin_forgetful();
 
     for (uint64_t i = 0; i < 5000; i++) put(txn, TREE, i, 1);
     for (uint64_t i = 0; i < 5000; i++) del(txn, TREE, i);
@@ -306,8 +306,8 @@ START_TEST(a_deletion_still_hides_an_older_run_after_a_rollback)
 {
     uint64_t mark;
 
-    open_with(0, NULL);
-    sdb_txn *txn = begin_forgetful(SDB_TXN_WRITE);
+    open_with(0);
+    sdb_txn *txn = begin_forgetful();
 
     for (uint64_t i = 0; i < SPILL_FAN + 1; i++) {
         put(txn, TREE, i % SPILL_FAN, 1);
@@ -333,8 +333,8 @@ START_TEST(a_deletion_still_hides_a_value_too_large_to_hold_back)
 {
     static uint8_t large[SPILL_LAST + 1];
 
-    open_with(0, NULL);
-    sdb_txn *txn = begin_forgetful(SDB_TXN_WRITE);
+    open_with(0);
+    sdb_txn *txn = begin_forgetful();
 
     put(txn, TREE, 0, 1);
     OK(sdb_put(txn, keyspaces[TREE], key_of(1), (sdb_slice){large, sizeof large}));
@@ -352,8 +352,8 @@ START_TEST(a_transaction_that_leaves_nothing_has_still_changed)
 {
     uint64_t mark;
 
-    open_with(0, NULL);
-    sdb_txn *txn = begin_forgetful(SDB_TXN_WRITE);
+    open_with(0);
+    sdb_txn *txn = begin_forgetful();
 
     churn(txn, TREE, 0, 100);
     (void)get(txn, TREE, 0);
@@ -369,12 +369,12 @@ END_TEST
 
 START_TEST(an_expired_value_is_still_deleted)
 {
-    open_with(0, NULL);
+    open_with(0);
     sdb__db_set_clock(db, kv_tell_time);
     kv_clock_ms = 1000;
     OK(sdb_put_expiring(NULL, keyspaces[TREE], key_of(50), TEXT("old"), 2000));
     kv_clock_ms = 3000;
-    sdb_txn *txn = begin_forgetful(SDB_TXN_WRITE);
+    sdb_txn *txn = begin_forgetful();
 
     churn(txn, TREE, 0, 100);
     OK(sdb__writes_compact(&txn->writes));
@@ -384,9 +384,9 @@ START_TEST(an_expired_value_is_still_deleted)
 }
 END_TEST
 
-START_TEST(old_change_streams_get_every_deletion)
+START_TEST(by_default_the_log_gets_every_deletion)
 {
-    open_with(0, "change_streams");
+    open_with(0);
     sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
 
     for (uint64_t i = 0; i < CHURN; i++) {
@@ -403,9 +403,9 @@ START_TEST(compaction_without_memory_loses_nothing)
     long left = 0;
 
     for (size_t count = SIZE_MAX; count != 2; left++) {
-        open_with(0, NULL);
+        open_with(0);
         put(NULL, TREE, 50, 1);
-        sdb_txn *txn = begin_forgetful(SDB_TXN_WRITE);
+        sdb_txn *txn = begin_forgetful();
 
         churn(txn, TREE, 0, 100);
         ledger.left = left;
@@ -430,8 +430,8 @@ START_TEST(a_forgotten_key_stays_as_another_transaction_has_put_it)
     const int keyspace = _i & 4 ? LSM : TREE;
     const uint64_t number = (uint64_t)2 * KEPT;
 
-    open_with(0, NULL);
-    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE | (is_serializable ? SDB_TXN_SERIALIZABLE : 0));
+    open_with(0);
+    sdb_txn *txn = kv_begin(db, FORGETS | (is_serializable ? SDB_TXN_SERIALIZABLE : 0));
 
     if (is_early) put(NULL, keyspace, number, 7);
     churn(txn, keyspace, 0, CHURN);
@@ -445,9 +445,9 @@ END_TEST
 /* The key is one of few, or only deleted, or another transaction has deleted it, or on request. */
 START_TEST(a_kept_deletion_still_conflicts)
 {
-    open_with(0, NULL);
+    open_with(0);
     if (_i == 2) put(NULL, TREE, 1, 1);
-    sdb_txn *txn = _i ? begin_forgetful(SDB_TXN_WRITE) : kv_begin(db, SDB_TXN_WRITE);
+    sdb_txn *txn = _i ? begin_forgetful() : kv_begin(db, FORGETS);
 
     if (_i == 2) del(NULL, TREE, 1);
     if (_i == 3) sdb__txn_keep_deletions(txn);
@@ -464,25 +464,34 @@ START_TEST(a_kept_deletion_still_conflicts)
 END_TEST
 
 /* Either transaction commits first. */
-START_TEST(earlier_releases_conflict_on_every_key)
+START_TEST(by_default_every_key_conflicts)
 {
-    static const char *const values[] = {"kept_deletions", "0.5.0", "0.4.0", "0.3"};
-
-    open_with(0, values[_i / 2]);
+    open_with(0);
     sdb_txn *txns[] = {kv_begin(db, SDB_TXN_WRITE), kv_begin(db, SDB_TXN_WRITE)};
 
     churn(txns[0], TREE, 0, CHURN);
     put(txns[1], TREE, (uint64_t)2 * KEPT, 7);
-    OK(sdb_txn_commit(txns[_i % 2]));
-    IS(sdb_txn_commit(txns[1 - _i % 2]), SDB_CONFLICT);
+    OK(sdb_txn_commit(txns[_i]));
+    IS(sdb_txn_commit(txns[1 - _i]), SDB_CONFLICT);
+    check_and_close();
+}
+END_TEST
+
+START_TEST(only_a_writer_that_can_conflict_takes_the_flag)
+{
+    sdb_txn *txn;
+
+    open_with(0);
+    IS(sdb_txn_begin(db, SDB_TXN_FORGET_DELETED, &txn), SDB_INVALID);
+    IS(sdb_txn_begin(db, FORGETS | SDB_TXN_BATCH, &txn), SDB_INVALID);
     check_and_close();
 }
 END_TEST
 
 START_TEST(a_lock_on_a_created_key_still_conflicts)
 {
-    open_with(0, NULL);
-    sdb_txn *txn = begin_forgetful(SDB_TXN_WRITE);
+    open_with(0);
+    sdb_txn *txn = begin_forgetful();
 
     churn(txn, TREE, 0, 100);
     OK(sdb__model_lock_key(txn, keyspaces[TREE], key_of(50)));
@@ -523,12 +532,12 @@ static uint64_t count_search_bytes(const struct spill *s)
 }
 
 /* Two keyspaces alternate, as a table and its index do. */
-static struct queue_cost run_queue(uint64_t length, bool deletes_ranges)
+static struct queue_cost run_queue(uint64_t length, bool deletes_ranges, unsigned flags)
 {
     uint64_t search_bytes = 0;
 
-    open_with((uint64_t)128 * KIB, NULL);
-    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+    open_with((uint64_t)128 * KIB);
+    sdb_txn *txn = kv_begin(db, flags);
 
     for (uint64_t i = 0; i < 2 * length; i++) put(txn, (int)(i % 2), i / 2 * 2, 1);
     const uint64_t before = kv_stats(db).bytes_read;
@@ -551,7 +560,9 @@ static struct queue_cost run_queue(uint64_t length, bool deletes_ranges)
 
 START_TEST(a_spilled_queue_costs_little_at_any_length)
 {
-    const struct queue_cost small = run_queue(1500, _i), large = run_queue(12000, _i);
+    const unsigned flags = _i & 2 ? FORGETS : SDB_TXN_WRITE;
+    const struct queue_cost small = run_queue(1500, _i & 1, flags);
+    const struct queue_cost large = run_queue(12000, _i & 1, flags);
 
     ck_assert_uint_lt(large.file_bytes, SPILL_FRESH / 4);
     ck_assert_uint_lt(large.search_bytes, 3 * small.search_bytes);
@@ -576,15 +587,16 @@ int main(void)
     tcase_add_test(kept, a_deletion_still_hides_a_value_too_large_to_hold_back);
     tcase_add_loop_test(kept, a_transaction_that_leaves_nothing_has_still_changed, 0, 2);
     tcase_add_test(kept, an_expired_value_is_still_deleted);
-    tcase_add_test(kept, old_change_streams_get_every_deletion);
+    tcase_add_test(kept, by_default_the_log_gets_every_deletion);
     tcase_add_loop_test(kept, compaction_without_memory_loses_nothing, 0, 2);
     suite_add_tcase(suite, kept);
     tcase_add_loop_test(others, a_forgotten_key_stays_as_another_transaction_has_put_it, 0, 8);
     tcase_add_loop_test(others, a_kept_deletion_still_conflicts, 0, 4);
-    tcase_add_loop_test(others, earlier_releases_conflict_on_every_key, 0, 8);
+    tcase_add_loop_test(others, by_default_every_key_conflicts, 0, 2);
+    tcase_add_test(others, only_a_writer_that_can_conflict_takes_the_flag);
     tcase_add_test(others, a_lock_on_a_created_key_still_conflicts);
     suite_add_tcase(suite, others);
-    tcase_add_loop_test(queues, a_spilled_queue_costs_little_at_any_length, 0, 2);
+    tcase_add_loop_test(queues, a_spilled_queue_costs_little_at_any_length, 0, 4);
     suite_add_tcase(suite, queues);
     return kv_main(suite);
 }

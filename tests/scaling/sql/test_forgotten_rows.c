@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_forgotten_rows.c: rows that a transaction has created and deleted leave nothing behind. */
+/* test_forgotten_rows.c: with forget_deleted, created and deleted rows leave nothing behind. */
 #include "index/kv/core/txn_state.h"
 #include "tests/sql/sql_fixture.h"
 
@@ -17,6 +17,7 @@ static void setup(void)
     db = kv_open(io, &options);
     OK(sdb_sql_open(db, NULL, &sql));
     OK(sdb_sql_open(db, NULL, &other));
+    DO("PRAGMA forget_deleted = ON");
 }
 
 static void teardown(void)
@@ -100,6 +101,17 @@ START_TEST(a_row_of_another_transaction_keeps_its_index_entries)
 }
 END_TEST
 
+START_TEST(by_default_a_deleted_row_conflicts)
+{
+    DO(schemas[_i]);
+    ck_assert_str_eq(sql_rows(other, "PRAGMA forget_deleted"), "0");
+    DO("PRAGMA forget_deleted = OFF; BEGIN");
+    replace_rows();
+    ck_assert_str_eq(sql_rows(other, "INSERT INTO t VALUES (20000, 'other', 20000)"), "");
+    BALKS("COMMIT", "SDB_CONFLICT");
+}
+END_TEST
+
 START_TEST(a_row_that_is_left_still_conflicts)
 {
     DO(schemas[_i]);
@@ -132,6 +144,7 @@ int main(void)
     tcase_add_loop_test(cases, the_write_set_follows_the_rows_that_are_left, 0, 4 * SCHEMAS);
     tcase_add_loop_test(cases, a_savepoint_keeps_the_rows_that_it_needs, 0, SCHEMAS);
     tcase_add_loop_test(cases, a_row_of_another_transaction_keeps_its_index_entries, 0, SCHEMAS);
+    tcase_add_loop_test(cases, by_default_a_deleted_row_conflicts, 0, SCHEMAS);
     tcase_add_loop_test(cases, a_row_that_is_left_still_conflicts, 0, SCHEMAS);
     tcase_add_test(cases, a_transaction_that_writes_a_model_still_conflicts);
     suite_add_tcase(suite, cases);
