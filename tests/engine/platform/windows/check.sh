@@ -15,7 +15,7 @@ test_path="Z:$variant/bin;Z:$(dirname "$(x86_64-w64-mingw32-gcc-win32 \
 
 make_in_variant()
 {
-    MAKEFLAGS=$make_flags "${MAKE:-make}" -s -C "$variant" -j"$jobs" "$@"
+    MAKEFLAGS=$make_flags "${MAKE:-make}" -s --no-print-directory -C "$variant" -j"$jobs" "$@"
 }
 
 # wrap NAME PROGRAM: writes a script that runs it.
