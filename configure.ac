@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 AC_PREREQ([2.71])
-AC_INIT([sdb], [0.5.0])
+AC_INIT([sdb], [0.6.0])
 AC_CONFIG_SRCDIR([include/sdb/sdb.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIRS([m4])

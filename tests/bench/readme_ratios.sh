@@ -19,7 +19,8 @@ while IFS='|' read -r _ link _ mean worst cpu_mean cpu_worst _; do
     anchor=${link#*performance.md#}
     anchor=${anchor%%)*}
     section "$anchor" >text
-    ok "the ratios of$link are in the section $anchor" grep -qF \
-        "is${mean% }, and the worst${worst% }. By CPU time they are${cpu_mean}and${cpu_worst% }." text
+    by_cpu="By CPU time they are${cpu_mean}and${cpu_worst% }."
+    ok "the ratios of$link are in the section $anchor" \
+        grep -qF "is${mean% }, and the worst${worst% }. $by_cpu" text
 done <rows
 done_testing
