@@ -54,9 +54,11 @@ def put_mean(pages: Pages, engine: str, results: list[Comparison], peer: str) ->
     tree, label = TREES[engine], f"{TREES[engine]}: default options"
     pages.headline(label, (f"[{label}](#{ANCHOR}), mean", peer, figures[2]),
                    (f"Worst: {worst.name}, {worst.data}", peer, figures[3]))
-    pages.quote(tree, (f"[{len(results)} key-value jobs, {tree}](docs/performance.md#{ANCHOR})",
-                       peer, *figures, ""))
-    return f"**The {tree} against {peer}, with the default options.** {summary_sentence(figures)}"
+    work = f"{len(results)} key-value jobs{' in RAM' * (engine == 'sdb')}, {tree}"
+    pages.quote(tree, (f"[{work}](docs/performance.md#{ANCHOR})", peer, *figures, ""))
+    scope = " and data that fits in RAM" * (engine == "sdb")
+    return (f"**The {tree} against {peer}, with the default options{scope}.** "
+            + summary_sentence(figures))
 
 
 def script(pages: Pages, text: str) -> None:

@@ -186,7 +186,12 @@ class JobRunner:
         self._process = os.getpid()
         names = "".join(name + "\n" for name in self._callbacks)
         count = check_range("concurrency", concurrency, 1, _CONCURRENCY_MAX)
-        self._threads = [_JobThread(self, names) for _ in range(count)]
+        self._threads: list[_JobThread] = []
+        with ExitStack() as cleanup:
+            for _ in range(count):
+                self._threads.append(_JobThread(self, names))
+                cleanup.callback(self._threads[-1].close)
+            cleanup.pop_all()
         _log()  # its exit handler must run after this one
         atexit.unregister(_stop_all)
         atexit.register(_stop_all)

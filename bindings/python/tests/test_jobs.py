@@ -240,6 +240,20 @@ class StoppingTest(JobTest):
         self.assertIs(signal.getsignal(signal.SIGTERM), signal.SIG_DFL)
         self.db.close()
 
+    def test_failed_start_closes_its_connections(self):
+        engines, open_runner = [], sdb._native.job_runner_open
+
+        def open_two(engine, names):
+            engines.append(engine)
+            if len(engines) > 2:
+                raise MemoryError
+            return open_runner(engine, names)
+
+        with mock.patch("sdb._native.job_runner_open", open_two):
+            self.assertRaises(MemoryError, self.jobs.start, concurrency=3)
+        for engine in engines:
+            self.assertRaisesRegex(sdb.ProgrammingError, "closed", engine.execute, "SELECT 1")
+
     def test_end_of_the_process_waits_for_the_function(self):
         for name, ending, number, status in [
             ("exit", "sys.stdin.read()", None, 0),

@@ -205,7 +205,7 @@ int sdb__os_copy_attributes(int from, int to, void *scratch, size_t scratch_size
     return copy_list(from, to, true);
 }
 
-/* Whether a file is in its model's folder, or in one that is named after the model, as a log is. */
+/* Whether a file is in its model's folder, or in the folder of the model's log. */
 static bool is_beside(int model, int file)
 {
     wchar_t *first = sdb__windows_final_path(sdb__windows_handle(model));
@@ -214,8 +214,9 @@ static bool is_beside(int model, int file)
 
     if (first && second) {
         const size_t folder = (size_t)(wcsrchr(first, L'\\') + 1 - first), whole = wcslen(first);
+        const wchar_t *suffix = wcsncmp(first, second, whole) == 0 ? second + whole : L"";
 
-        is_near = (wcsncmp(first, second, whole) == 0 && second[whole] == L'-') ||
+        is_near = wcsncmp(suffix, L"-wal\\", 5) == 0 || wcsncmp(suffix, L"-sdblog", 7) == 0 ||
                   (wcsncmp(first, second, folder) == 0 && !wcschr(second + folder, L'\\'));
     }
     free(first);

@@ -52,8 +52,9 @@ class Entry:
             self.steps.add((difference.case, difference.number))
         return bool(used)
 
-    def problems(self, is_upper_bound: bool = False) -> list[str]:
-        if is_upper_bound and len(self.steps) < self.count:
+    def problems(self, unchanged_case: str = "") -> list[str]:
+        if unchanged_case and len(self.steps) < self.count and any(
+                regex.fullmatch(unchanged_case) for regex in self.patterns.values()):
             return []
         found = [f"{self.place}: nothing differs in {pattern}"
                  for pattern in self.patterns if pattern not in self.used_patterns]

@@ -139,7 +139,7 @@ def replay_releases(target: Target, releases: list[Release]) -> list[Difference]
     return list(found.values())
 
 
-def replay(target: Target, only: str, max_shown: int, may_differ_less: bool) -> int:
+def replay(target: Target, only: str, max_shown: int, unchanged_case: str) -> int:
     releases = [Release(version, setting, scripts)
                 for version, setting in settings_of_releases().items()
                 if (scripts := selected(recorded_scripts(version, target.language), only))]
@@ -147,7 +147,7 @@ def replay(target: Target, only: str, max_shown: int, may_differ_less: bool) -> 
         sys.exit(f"no release has a script for {target.language} that matches {only}")
     entries = allowed.load(COMPAT, target.language)
     breaks = allowed.unlisted(entries, replay_releases(target, releases))
-    problems = [problem for entry in entries for problem in entry.problems(may_differ_less)
+    problems = [problem for entry in entries for problem in entry.problems(unchanged_case)
                 if only == "**"]
     for item in [*breaks[:max_shown], *problems]:
         print(item)
@@ -169,14 +169,14 @@ def main() -> int:
                         help="print at most N differences (default: 30)")
     parser.add_argument("--only", default="**", metavar="PATTERN",
                         help="take only these scripts, and do not check the lists' counts")
-    parser.add_argument("--may-differ-less", action="store_true",
-                        help="accept fewer than the listed differences, as on a platform that "
-                             "still ignores a setting")
+    parser.add_argument("--unchanged", default="", metavar="CASE",
+                        help="a listed case that need not differ, as on a platform that still "
+                             "ignores a setting")
     arguments = parser.parse_args()
     target = Target(arguments.language, arguments.path.resolve(), arguments.sdb.resolve())
     if arguments.record:
         return record(target, arguments.record, arguments.only)
-    return replay(target, arguments.only, arguments.show, arguments.may_differ_less)
+    return replay(target, arguments.only, arguments.show, arguments.unchanged)
 
 
 if __name__ == "__main__":

@@ -225,17 +225,19 @@ START_TEST(bound_text_beside_a_timestamp_is_stored_with_its_zone)
 {
     const char *choice = "SELECT coalesce(?, TIMESTAMP '2024-01-01')";
     const char *write = "UPDATE t SET s = ? RETURNING s";
+    const char *stored_choice =
+        "INSERT INTO untyped VALUES (coalesce(?, TIMESTAMP '2024-01-01')) RETURNING v";
 
     ck_assert_str_eq(with_bound(choice, NULL, ZONED), "2024-01-31 21:30:00");
     DO("CREATE TABLE untyped(v)");
-    ck_assert_str_eq(with_bound("INSERT INTO untyped VALUES (coalesce(?, TIMESTAMP '2024-01-01')) "
-                                "RETURNING v", NULL, ZONED), ZONED);
+    ck_assert_str_eq(with_bound(stored_choice, NULL, ZONED), ZONED);
     ck_assert_str_eq(with_bound("SELECT TIMESTAMP '2024-01-31 22:00' > coalesce(?, TIMESTAMP "
                                 "'2024-01-01')", NULL, ZONED), "1");
     DO(AS_0_4);
     ck_assert_str_eq(with_bound(choice, NULL, ZONED), ZONED);
     DO("PRAGMA compatibility = '0.5.0'");
     ck_assert_str_eq(with_bound(write, "TIMESTAMPTZ", ZONED), "2024-01-31 21:30:00");
+    ck_assert_str_eq(with_bound(stored_choice, NULL, ZONED), "2024-01-31 21:30:00");
 }
 END_TEST
 

@@ -76,7 +76,7 @@ part_corpus()
     wrap check_slt "$variant/tests/sql/check_slt.exe"
     # PRAGMA mmap_size still has no effect here.
     /usr/bin/python3 -B "$top/tests/compat/corpus/corpus.py" sql "$work/sql_runner" \
-        --sdb "$work/sdb" --may-differ-less >log 2>&1
+        --sdb "$work/sdb" --unchanged setting/mmap_size/values >log 2>&1
     is $? 0 "the corpus gets the recorded answers"
     sed 's/^/# /' log
     [ -f "$suites/sql/slt-dev.tar.zst" ] || { skip "sqllogictest is not in $suites" && return; }
