@@ -39,7 +39,7 @@ def cpu_ratio(ratio: Ratio | None) -> float:
 
 def put_headline(pages: Pages, label: str, result: Comparison, peer: str) -> None:
     ratio = f"{cpu_ratio(result.with_option):.2f}"
-    work = (f"{label}, {OPTION_NAMES[option_of(result.name, result.size)]} "
+    work = (f"{label}, {OPTION_NAMES[option_of(result.name, result.size)]}, by CPU time "
             f"(default: {cpu_ratio(result.default):.2f})")
     pages.headline(label, (f"[{work}](#{ANCHOR})", peer, ratio))
 
@@ -49,11 +49,12 @@ def put_mean(pages: Pages, engine: str, results: list[Comparison], peer: str) ->
     # Beyond RAM, the bound on the page cache handicaps LMDB, which would inflate the mean.
     results = [result for result in results if engine != "sdb" or result.size != "10x"]
     ratios = [result.default for result in results if result.default]
-    figures = summary_cells([ratio.wall for ratio in ratios], [ratio.cpu for ratio in ratios])
-    worst = min(results, key=lambda result: cpu_ratio(result.default))
+    walls = [ratio.wall for ratio in ratios]
+    figures = summary_cells(walls, [ratio.cpu for ratio in ratios])
+    worst = results[walls.index(min(walls))]
     tree, label = TREES[engine], f"{TREES[engine]}: default options"
-    pages.headline(label, (f"[{label}](#{ANCHOR}), mean", peer, figures[2]),
-                   (f"Worst: {worst.name}, {worst.data}", peer, figures[3]))
+    pages.headline(label, (f"[{label}](#{ANCHOR}), mean", peer, figures[0]),
+                   (f"Worst: {worst.name}, {worst.data}", peer, figures[1]))
     work = f"{len(results)} key-value jobs{' in RAM' * (engine == 'sdb')}, {tree}"
     pages.quote(tree, (f"[{work}](docs/performance.md#{ANCHOR})", peer, *figures, ""))
     scope = " and data that fits in RAM" * (engine == "sdb")

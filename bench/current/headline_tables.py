@@ -127,10 +127,11 @@ def tpch(pages: Pages, text: str) -> None:
     rows = read_rows(text, 6)
     queries = by_ratio([cells for cells in rows if cells[0].startswith("q")])
     total, size = pick(rows, "sum of 22 queries"), pick(rows, "file, MB")
-    pages.headline("TPC-H queries", ("[TPC-H queries](#tpc-h), all 22 together",
-                                     peer_version("DuckDB", text), total[3]))
-    pages.block("tpch", f"{pages.version} takes {total[1]} ms for the 22 queries. "
-                f"Its file has {size[1]} MB, and DuckDB's {size[2]} MB.",
+    ratio = statistics.geometric_mean(float(cells[3]) for cells in queries)
+    pages.headline("TPC-H queries", ("[TPC-H queries](#tpc-h), mean",
+                                     peer_version("DuckDB", text), f"{ratio:.2f}"))
+    pages.block("tpch", f"{pages.version} takes {total[1]} ms for the 22 queries, and DuckDB "
+                f"{total[2]}. sdb's file has {size[1]} MB, and DuckDB's {size[2]} MB.",
                 quote_queries(pages, "TPC-H", peer_version("DuckDB", text), queries),
                 table(["Work", "Ratio to DuckDB"], [("loading", pick(rows, "load, s")[3]),
                                                     ("best query", queries[-1][3]),

@@ -46,7 +46,7 @@ CASES = {
                "| Cursor step, worst size: 1 MiB | LMDB 9.2 | 0.5 |"),
     "tpch": ("".join(f"| {name} | 1 | 2 | 2.00 | | 3.00 |\n"
                      for name in ("q01", "sum of 22 queries", "load, s", "file, MB")),
-             "together | DuckDB 9.4 | 2.00 |"),
+             "#tpc-h), mean | DuckDB 9.4 | 2.00 |"),
     "tpcds": (QUERIES, "#tpc-ds) | DuckDB 9.4 | 0.33 |"),
     "clickbench": (QUERIES, "#clickbench) | DuckDB 9.4 | 0.11 |"),
     "retail": (QUERIES, "| Worst long query: slow | DuckDB 9.4 | 0.33 |"),
@@ -89,15 +89,15 @@ def main() -> None:
         assert line.endswith("| sdb 9.0 |"), f"make bench-headline does not measure {line}"
     for cells in ("| SQLite 9.1, default | 2.00 | 0.50 | 2.00 | 0.50 | 2.0 times, at most 4.0 |",
                   "| SQLite 9.1, tuned | 1.00 | 0.50 | 1.00 | 0.50 | 1.0 times, at most 2.0 |",
-                  "| LMDB 9.2 | 1.00 | 1.00 | 0.50 | 0.50 |",
+                  "| LMDB 9.2 | 1.00 | 1.00 | 0.50 | 0.50 |",  # jobs beyond RAM do not count
                   "| DuckDB 9.4 | 0.19 | 0.11 | 2.00 | 0.50 |"):
         assert cells in pages.readme, cells
     for line in pages.readme.splitlines():
         if line.startswith("|") and "performance.md#" in line:
             assert " 9." in line.split("|")[2], f"make bench-headline does not measure {line}"
-    assert "benchmarksh), mean | LMDB 9.2 | 0.50 |" in first_table, "jobs beyond RAM do not count"
-    assert "| [Get in RAM, mapped (default: 0.50)](#the-jobs-of-benchmarksh) | LMDB 9.2 | 1.00 |" \
-        in first_table
+    assert "benchmarksh), mean | LMDB 9.2 | 1.00 |" in first_table
+    assert ("| [Get in RAM, mapped, by CPU time (default: 0.50)](#the-jobs-of-benchmarksh) | "
+            "LMDB 9.2 | 1.00 |") in first_table
     for row in ("| fillseq | in RAM | `--disable_wal` | 3.00 | 0.50 | 3.00 | 0.50 |",
                 "| readrandom | in RAM | `--mmap_read` | 6.00 | 0.50 | 3.00 | 0.50 |"):
         assert row in pages.performance, "an option is compared with RocksDB's better run"

@@ -13,9 +13,17 @@ export srcdir="$top" builddir=. CK_FORK=no LC_ALL=C.UTF-8 AWS_EC2_METADATA_DISAB
 test_path="Z:$variant/bin;Z:$(dirname "$(x86_64-w64-mingw32-gcc-win32 \
     -print-file-name=libwinpthread-1.dll)")"
 
+# A server that a program starts ends as soon as it is idle, and can then drop the next program.
+keep_server()
+{
+    wineserver -p600 </dev/null >/dev/null 2>&1
+    return 0
+}
+
 make_in_variant()
 {
-    MAKEFLAGS=$make_flags "${MAKE:-make}" -s --no-print-directory -C "$variant" -j"$jobs" "$@"
+    MAKEFLAGS=$make_flags "${MAKE:-make}" -s --no-print-directory -C "$variant" -j"$jobs" "$@" &&
+        keep_server
 }
 
 # wrap NAME PROGRAM: writes a script that runs it.
@@ -177,10 +185,10 @@ part_node()
     judge results.part
 }
 
-mkdir "$WINEPREFIX" && wineserver -p60
+mkdir "$WINEPREFIX" && keep_server
 must "Wine starts" sh -c 'wine winecfg -v win10 >/dev/null 2>&1'
 : >results
-[ $# -gt 0 ] || set -- archive kills files corpus programs python node amalgamation
+[ $# -gt 0 ] || set -- archive programs kills files corpus amalgamation python node
 for part; do "part_$part"; done
 wineserver -k
 awk '$2 == "pass" { passed += $3 } $2 == "fail" { failed++ }
