@@ -211,13 +211,13 @@ END_TEST
 /* Without a `user`, those of the file's owner. */
 static ACCESS_MASK rights_of(const char *path, PSID user)
 {
+    const SECURITY_INFORMATION wanted = OWNER_SECURITY_INFORMATION | DACL_SECURITY_INFORMATION;
     _Alignas(8) uint8_t descriptor[4096];
     ACCESS_ALLOWED_ACE *entry;
     ACCESS_MASK rights = 0;
     ACL *list;
 
-    ck_assert(GetFileSecurityA(path, OWNER_SECURITY_INFORMATION | DACL_SECURITY_INFORMATION,
-                               descriptor, sizeof descriptor, &(DWORD){0}));
+    ck_assert(GetFileSecurityA(path, wanted, descriptor, sizeof descriptor, &(DWORD){0}));
     ck_assert(user || GetSecurityDescriptorOwner(descriptor, &user, &(BOOL){0}));
     ck_assert(GetSecurityDescriptorDacl(descriptor, &(BOOL){0}, &list, &(BOOL){0}));
     for (DWORD i = 0; GetAce(list, i, (void **)&entry); i++)
@@ -230,14 +230,16 @@ START_TEST(a_copied_access_list_admits_the_same_readers_and_its_creator)
     const int model = open("model", O_RDWR | O_CREAT, 0666);
     const int copy = open("copy", O_RDWR | O_CREAT, 0600);
     _Alignas(8) uint8_t everyone[SECURITY_MAX_SID_SIZE], list[256];
+    const SECURITY_INFORMATION list_only = DACL_SECURITY_INFORMATION;
+    const ACCESS_MASK reading = FILE_GENERIC_READ;
     SECURITY_DESCRIPTOR read_only;
 
     ck_assert(CreateWellKnownSid(WinWorldSid, NULL, everyone, &(DWORD){sizeof everyone}) &&
               InitializeAcl((ACL *)list, sizeof list, ACL_REVISION) &&
-              AddAccessAllowedAce((ACL *)list, ACL_REVISION, FILE_GENERIC_READ, everyone) &&
+              AddAccessAllowedAce((ACL *)list, ACL_REVISION, reading, everyone) &&
               InitializeSecurityDescriptor(&read_only, SECURITY_DESCRIPTOR_REVISION) &&
               SetSecurityDescriptorDacl(&read_only, TRUE, (ACL *)list, FALSE) &&
-              SetFileSecurityA("model", DACL_SECURITY_INFORMATION, &read_only));
+              SetFileSecurityA("model", list_only, &read_only));
     ck_assert_uint_eq(rights_of("copy", everyone), 0);
     ck_assert(sdb__os_copy_access_list(_i ? AT_FDCWD : model, _i ? "model" : NULL, copy));
     ck_assert_uint_eq(rights_of("copy", everyone) & (FILE_READ_DATA | FILE_WRITE_DATA),
