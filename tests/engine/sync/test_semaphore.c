@@ -14,9 +14,11 @@
 enum { THREADS = 4, ROUNDS = 20000, COUNT = 5 };
 
 static sdb_semaphore *semaphore;
+static _Atomic int has_two, has_returned;
 
 static void make(uint64_t count)
 {
+    has_two = has_returned = 0; /* the cases may share a process */
     ck_assert_int_eq(sdb_semaphore_new(NULL, count, &semaphore), SDB_OK);
 }
 
@@ -35,8 +37,6 @@ START_TEST(what_is_free_is_taken_and_no_more)
     sdb_semaphore_free(NULL);
 }
 END_TEST
-
-static _Atomic int has_two, has_returned;
 
 static void *take_two(void *deadline)
 {
