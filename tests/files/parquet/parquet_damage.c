@@ -115,7 +115,7 @@ END_TEST
 START_TEST(no_damaged_byte_of_a_page_changes_the_result)
 {
     const sdb_parquet_options options = {sizeof options, SDB_PARQUET_UNCOMPRESSED, 0, _i ? 2 : 1,
-                                         0, 0};
+                                         0, 0, 0};
     struct buffer file = {0};
     char *expected = strdup(sql_rows(sql, sample));
     unsigned mismatches = 0;

@@ -98,7 +98,7 @@ START_TEST(every_type_survives_every_codec_and_version)
     create_table(suite_count(700, 50000));
     for (unsigned i = 0; i <= SDB_PARQUET_BROTLI; i++) {
         const sdb_parquet_options options = {sizeof options, (sdb_parquet_codec)i, 0, 1 + i % 2,
-                                             i < 2 ? 0 : 1 + 129 * i, 0};
+                                             i < 2 ? 0 : 1 + 129 * i, 0, 0};
         struct buffer file = {0};
 
         if (export_bytes("SELECT * FROM t", &options, &file) == SDB_OK) {

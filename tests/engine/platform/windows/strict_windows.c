@@ -239,6 +239,16 @@ static BOOL strict_LockFileEx(HANDLE file, DWORD flags, DWORD reserved, DWORD lo
     return TRUE;
 }
 
+/* SQLite closes a file without unlocking it, and a later file can get the same id. */
+static BOOL strict_CloseHandle(HANDLE handle)
+{
+    AcquireSRWLockExclusive(&records_lock);
+    for (struct record *at = records; at < records + record_end; at++)
+        if (at->key == handle && at->kind == LOCK) at->key = NULL;
+    ReleaseSRWLockExclusive(&records_lock);
+    return REAL(CloseHandle)(handle);
+}
+
 static BOOL strict_UnlockFileEx(HANDLE file, DWORD reserved, DWORD low, DWORD high, OVERLAPPED *at)
 {
     (void)take_record((struct record){file, LOCK, 0, range_at(at, 0, false)});
@@ -294,6 +304,7 @@ REPLACE(CreateFileW);
 REPLACE(GetFinalPathNameByHandleW);
 REPLACE(LockFileEx);
 REPLACE(UnlockFileEx);
+REPLACE(CloseHandle);
 REPLACE(ReadFile);
 REPLACE(WriteFile);
 REPLACE(FlushFileBuffers);

@@ -202,7 +202,6 @@ START_TEST(a_lock_on_the_whole_file_makes_it_busy)
     ck_assert(LockFileEx(sdb__windows_handle(fd), _i ? LOCKFILE_EXCLUSIVE_LOCK : 0u, 0, MAXDWORD,
                          MAXDWORD, &(OVERLAPPED){0}));
     ck_assert_int_eq(sdb_open("app.sdb", NULL, &db), SDB_BUSY);
-    ck_assert(UnlockFileEx(sdb__windows_handle(fd), 0, MAXDWORD, MAXDWORD, &(OVERLAPPED){0}));
     ck_assert_int_eq(close(fd), 0);
     OK(sdb_close(open_with("app.sdb", 0)));
 }
