@@ -12,10 +12,10 @@ void windows_test_skip(const char *call)
 
 const char *windows_test_leave(const char *folder)
 {
-    struct stat current, named;
+    char current[PATH_MAX], named[PATH_MAX];
 
-    if (os_is_absolute(folder) && stat(".", &current) == 0 && stat(folder, &named) == 0 &&
-        current.st_ino == named.st_ino)
+    while (os_is_absolute(folder) && realpath(folder, named) && realpath(".", current) &&
+           strncmp(current, named, strlen(named)) == 0)
         ck_assert_int_eq(chdir(".."), 0);
     return folder;
 }
