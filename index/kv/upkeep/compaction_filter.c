@@ -206,13 +206,17 @@ static void release_filter(struct filter_set *set, struct compaction_filter *fil
 
 /*
  * All filters share one job, whose repeated errors would be reported again after each success of
- * another filter. So each filter reports only when its own status changes.
+ * another filter. So each filter reports only when its own status changes. A retry can fit
+ * fewer entries in its batch, or lose a race, so only the end of a pass clears an error.
  */
 static void report_filter_status(struct filter_set *set, struct compaction_filter *filter,
                                  sdb_status status)
 {
     sdb_db *db = filter->task.keyspace->db;
 
+    if (status == SDB_OK ? !filter->background_pass.has_ended
+                         : status == SDB_CONFLICT || status == SDB_BUSY)
+        return;
     if (status == filter->reported_status || atomic_load(&filter->task.must_stop)) return;
     filter->reported_status = status;
     (void)pthread_mutex_unlock(&set->mutex);
