@@ -151,9 +151,9 @@ class FolderTest(ArchiveCase):
         os.rename("backups", "away")
         self.insert(1)
         self.wait_for(lambda: archive.status().error)
-        with self.assertRaisesRegex(sdb.OperationalError, "timed out.*backups.app"):
+        with self.assertRaisesRegex(sdb.OperationalError, r"timed out.*backups[/\\]app"):
             archive.flush(0.01)
-        self.assertRaisesRegex(sdb.OperationalError, "backups.app", archive.close)
+        self.assertRaisesRegex(sdb.OperationalError, r"backups[/\\]app", archive.close)
         self.assertRaisesRegex(sdb.ProgrammingError, "closed", archive.status)
         os.rename("away", "backups")
         self.assertFalse(self.open().status().has_gap)
@@ -390,7 +390,7 @@ class AsyncTest(ArchiveCase, unittest.IsolatedAsyncioTestCase):
             patient = asyncio.create_task(archive.flush(PATIENCE))
             while not archive.status().error:
                 await asyncio.sleep(0.01)
-            with self.assertRaisesRegex(sdb.OperationalError, "timed out.*backups.app"):
+            with self.assertRaisesRegex(sdb.OperationalError, r"timed out.*backups[/\\]app"):
                 await archive.flush(0.01)
             self.assertFalse(patient.done())
             os.rename("away", "backups")

@@ -162,7 +162,7 @@ static bool looks_empty(int folder, const char *path)
     return is_empty;
 }
 
-/* EPERM: a folder holds only deleted files that are still open, so it must stay for now. */
+/* EPERM: a folder holds only deleted files, and cannot be removed while they are open. */
 int unlinkat(int folder, const char *path, int flags)
 {
     const bool is_folder = flags & AT_REMOVEDIR;
