@@ -151,8 +151,10 @@ static int copy_columns(const sqlite3_backup *b, const char *table, const char *
                                      b->schema, table);
 
     if (code != SQLITE_OK) return report(b, b->from, code);
-    code = shim_prepare_internal(b->writer, &insert, "INSERT INTO main.\"%w\"(%s) VALUES(%s)",
-                                 table, names, parameters);
+    /* If generated columns clash in the copy, an ON CONFLICT clause must not drop a row. */
+    code = shim_prepare_internal(b->writer, &insert,
+                                 "INSERT OR ABORT INTO main.\"%w\"(%s) VALUES(%s)", table, names,
+                                 parameters);
     return transfer(b, select, insert, code);
 }
 

@@ -148,7 +148,7 @@ static void forget_columns(struct copy *c)
 static void write_copying(const struct copy *c, const char *table, struct bytebuf *select,
                           struct bytebuf *insert)
 {
-    bytebuf_add_text(insert, "INSERT INTO ");
+    bytebuf_add_text(insert, "INSERT OR ABORT INTO "); /* ON CONFLICT must not drop a row */
     bytebuf_add_quoted_text(insert, table, '"');
     for (size_t i = 0; i < c->column_count; i++) {
         bytebuf_add_text(select, i ? "," : "SELECT ");

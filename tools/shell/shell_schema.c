@@ -257,7 +257,8 @@ static int add_column(void *context, sdb_stmt *row)
     return 0;
 }
 
-static int dump_rows(struct dumping *d, const char *table, bool is_view)
+/* `verb` begins the statement for each row. */
+static int dump_rows(struct dumping *d, const char *verb, const char *table, bool is_view)
 {
     struct bytebuf text = {0}, head = {0};
     int done;
@@ -265,7 +266,7 @@ static int dump_rows(struct dumping *d, const char *table, bool is_view)
     bytebuf_add_text(&text, "PRAGMA table_info(");
     bytebuf_add_quoted_text(&text, table, '"');
     bytebuf_add_text(&text, ")");
-    bytebuf_add_text(&head, is_view ? "REFRESH MATERIALIZED VIEW " : "INSERT INTO ");
+    bytebuf_add_text(&head, verb);
     bytebuf_add_quoted_text(&head, table, '"');
     bytebuf_add_text(&head, is_view ? " INSERT VALUES(" : " VALUES(");
     d->select.size = 0;
@@ -375,7 +376,7 @@ static int dump_on_demand_view(struct dumping *d, const char *name, const char *
 
     (void)printf("%sCREATE DEFERRED", d->names_dialects ? DIALECT_SQLITE " " : "");
     (void)print_terminated((sdb_slice){rest, strlen(rest)});
-    return dump_rows(d, name, true);
+    return dump_rows(d, "REFRESH MATERIALIZED VIEW ", name, true);
 }
 
 /* Releases before 0.4.0 ignore dialect comments and PRAGMA dialect, but fail at this statement. */
@@ -445,6 +446,30 @@ static int declare_dump(struct dumping *d, const char *name)
     return STATUS_DONE;
 }
 
+/*
+ * A restore computes generated columns again. If their results then clash, the table's ON CONFLICT
+ * clause must not drop a row, so its rows are written with OR ABORT.
+ */
+static int dump_table_rows(struct dumping *d, const char *table, sdb_slice definition)
+{
+    struct bytebuf text = {0}, select = {0};
+    bool may_drop_rows = false;
+    int done;
+
+    bytebuf_add(&text, definition.data, definition.size);
+    bytebuf_add_text(&select, "SELECT 1 FROM pragma_table_xinfo(");
+    bytebuf_add_quoted_text(&select, table, '\'');
+    bytebuf_add_text(&select, ") WHERE hidden > 1 AND instr(lower(");
+    bytebuf_add_quoted_text(&select, bytebuf_text(&text), '\'');
+    bytebuf_add_text(&select, "), 'conflict')");
+    select.failed |= text.failed;
+    done = run(d->shell, &select, read_truth, &may_drop_rows);
+    bytebuf_done(&text);
+    bytebuf_done(&select);
+    if (done) return done;
+    return dump_rows(d, may_drop_rows ? "INSERT OR ABORT INTO " : "INSERT INTO ", table, false);
+}
+
 /* A definition, and a table's rows behind it. */
 static int dump_one(void *context, sdb_stmt *row)
 {
@@ -467,7 +492,7 @@ static int dump_one(void *context, sdb_stmt *row)
         (void)print_definition(NULL, row);
     if (is_table && uses_autoincrement(d->shell->sql, bytebuf_text(&table)))
         d->has_autoincrement = true;
-    if (is_table && !d->done) d->done = dump_rows(d, bytebuf_text(&table), false);
+    if (is_table && !d->done) d->done = dump_table_rows(d, bytebuf_text(&table), sql);
     if (d->done && d->shell->met_damage) {
         tool_note("sdb: table %s is damaged; the dump continues with the next one",
                   bytebuf_text(&table));

@@ -31,8 +31,8 @@ static bool is_plain_insert(const struct sdb_stmt *stmt)
     const struct change *change = stmt->parse.statement->change;
 
     return stmt->parse.statement->kind == STATEMENT_INSERT && stmt->changer &&
-           stmt->changer->writer && change->conflict == CONFLICT_DEFAULT && !change->upsert &&
-           !change->merge;
+           stmt->changer->writer && !change->upsert && !change->merge &&
+           (change->conflict == CONFLICT_DEFAULT || change->conflict == CONFLICT_ABORT);
 }
 
 /* A dump has only the main database, and a table's rows follow its definition. */
@@ -63,8 +63,8 @@ static bool has_dumped_form(const struct sdb_stmt *stmt)
     const struct select *rows = change->select;
 
     if (has_created_index(stmt->changer) || stmt->parse.params || change->with ||
-        change->columns.count || change->returning.count || change->packed || !rows ||
-        rows->before || !rows->values || rows->values->next)
+        change->conflict != CONFLICT_DEFAULT || change->columns.count || change->returning.count ||
+        change->packed || !rows || rows->before || !rows->values || rows->values->next)
         return false;
     for (const struct item *i = rows->values->items.first; i; i = i->next)
         if (!sdb__expr_walk(i->expr, is_part_of_literal, NULL)) return false;

@@ -446,6 +446,31 @@ START_TEST(a_backup_has_all_tables_as_of_one_instant)
 }
 END_TEST
 
+static void divide(sqlite3_context *context, int count, sqlite3_value **args)
+{
+    (void)count;
+    sqlite3_result_int(context, sqlite3_value_int(args[0]) / *(int *)sqlite3_user_data(context));
+}
+
+START_TEST(a_backup_fails_if_generated_columns_clash)
+{
+    enum { FLAGS = SQLITE_UTF8 | SQLITE_DETERMINISTIC };
+    static int one = 1, two = 2;
+    sqlite3_backup *backup;
+    sqlite3 *from;
+
+    OK(sqlite3_open(":memory:", &from));
+    OK(sqlite3_create_function(from, "f", 1, FLAGS, &one, divide, NULL, NULL));
+    OK(sqlite3_create_function(db, "f", 1, FLAGS, &two, divide, NULL, NULL));
+    OK(sqlite3_exec(from, "CREATE TABLE t(x, y AS (f(x)) STORED UNIQUE ON CONFLICT REPLACE);"
+                          "INSERT INTO t VALUES (2), (3)", NULL, NULL, NULL));
+    backup = sqlite3_backup_init(db, "main", from, "main");
+    ck_assert_int_eq(sqlite3_backup_step(backup, -1), SQLITE_CONSTRAINT);
+    ck_assert_int_eq(sqlite3_backup_finish(backup), SQLITE_CONSTRAINT);
+    OK(sqlite3_close(from));
+}
+END_TEST
+
 START_TEST(a_backup_has_the_statistics_and_the_numbers_of_the_program)
 {
     sqlite3_backup *backup;
@@ -568,6 +593,7 @@ int main(void)
     tcase_add_loop_test(cases, a_collation_gets_texts_in_the_encoding_that_it_asked_for, 0, 2);
     tcase_add_test(cases, a_backup_has_the_stored_rows_of_materialized_views);
     tcase_add_test(cases, a_backup_has_all_tables_as_of_one_instant);
+    tcase_add_test(cases, a_backup_fails_if_generated_columns_clash);
     tcase_add_loop_test(cases, a_backup_has_the_statistics_and_the_numbers_of_the_program, 0, 2);
     tcase_add_loop_test(cases, an_attached_database_has_one_writer_too, 0,
                         sizeof of_attached / sizeof *of_attached);

@@ -1,0 +1,31 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# dump_drift.sh: a copy fails if its generated columns clash, even under an ON CONFLICT clause.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+# An edited definition stands in for a function that another build computes differently.
+for policy in REPLACE IGNORE; do
+    rm -rf ./*.sdb*
+    "$sdb" a.sdb "CREATE TABLE t(x, y AS (x / 1) STORED UNIQUE ON CONFLICT $policy);
+        INSERT INTO t VALUES (2), (3)" .dump >same.sql
+    run "$sdb" same.sdb ".read same.sql" "SELECT count(*) FROM t"
+    is "$status:$out" 0:2 "$policy: the dump loads where the results are the same"
+    sed 's|/ 1|/ 2|' same.sql >other.sql
+    run "$sdb" other.sdb ".read other.sql"
+    like "$status:$err" "1:*UNIQUE constraint failed: t.y*" "$policy: a clash is an error"
+done
+
+"$sdb" plain.sdb "CREATE TABLE t(x UNIQUE ON CONFLICT REPLACE); CREATE TABLE u(x, y AS (x));
+    INSERT INTO t VALUES (1); INSERT INTO u VALUES (1)"
+is "$("$sdb" plain.sdb .dump | grep -c '^INSERT INTO')" 2 "other tables get a plain INSERT"
+
+python3 - <<'PYTHON'
+import sqlite3
+db = sqlite3.connect("a.sqlite")
+db.executescript("""CREATE TABLE t(x, y AS (x / 1) STORED UNIQUE ON CONFLICT REPLACE);
+    INSERT INTO t VALUES (2), (3); PRAGMA writable_schema = ON;
+    UPDATE sqlite_schema SET sql = replace(sql, '/ 1', '/ 2')""")
+PYTHON
+run "$sdb" import imported.sdb a.sqlite
+like "$status:$err" "1:*UNIQUE constraint failed: t.y*" "a clash in an import is an error"
+done_testing
