@@ -219,6 +219,16 @@ int sdb__volume_update(struct rados_volume *v, struct rados_node *node, struct r
 
 /* ---- objects ------------------------------------------------------------------------------ */
 
+static void start_sweep_step(struct rados_volume *v, const struct rados_node *node, uint32_t index,
+                             enum rados_action action, struct rados_request *request)
+{
+    char name[RADOS_OBJECT_NAME_SIZE];
+
+    *request = (struct rados_request){action, .guard = v->epoch};
+    sdb__volume_object_name(v, node, index, name);
+    sdb__rados_start(&v->client, name, request);
+}
+
 static int finish_sweep_step(struct rados_volume *v, const struct rados_node *node, uint32_t index,
                              struct rados_request *request)
 {
@@ -244,12 +254,8 @@ static int sweep(struct rados_volume *v, const struct rados_node *node, enum rad
 
     for (uint32_t started = first; first < started || (!error && started < end);) {
         if (!error && started < end && started - first < SWEEP_WINDOW) {
-            struct rados_request *request = &requests[started % SWEEP_WINDOW];
-            char name[RADOS_OBJECT_NAME_SIZE];
-
-            *request = (struct rados_request){action, .guard = v->epoch};
-            sdb__volume_object_name(v, node, started++, name);
-            sdb__rados_start(&v->client, name, request);
+            start_sweep_step(v, node, started, action, &requests[started % SWEEP_WINDOW]);
+            started++;
         } else {
             const int result = finish_sweep_step(v, node, first, &requests[first % SWEEP_WINDOW]);
 

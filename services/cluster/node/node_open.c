@@ -113,7 +113,9 @@ static sdb_status found_cluster(struct raft_node *node, sdb_position position)
     struct node_metadata metadata = {.id = random_id(node), .cluster_id = random_id(node)};
     sdb_position synced;
 
-    metadata.table = (struct member_table){position.index, 1, {{.peer.id = metadata.id}}};
+    metadata.table.index = position.index;
+    metadata.table.count = 1;
+    metadata.table.records[0].peer.id = metadata.id;
     metadata.config = (sdb_raft_config){.count = 1, .members = {{metadata.id, SDB_RAFT_VOTER}}};
     TRY(sdb_replication_apply(node->replication, position, (sdb_slice){NULL, 0}));
     TRY(sdb_replication_sync(node->replication, &synced));

@@ -264,10 +264,12 @@ static sdb_status add_sender(struct notify_store *store, void *context, const ch
     (void)store;
     for (sender = service->senders; sender; sender = sender->next)
         if (!strcmp(sender->queue + strlen(NOTIFY_OUTBOX), provider)) return SDB_OK;
-    sender = sdb__mem_alloc(service->server->allocator, sizeof *sender);
+    sender = sdb__mem_zalloc(service->server->allocator, 1, sizeof *sender);
     if (!sender) return FAIL(SDB_NOMEM, "out of memory");
-    *sender = (struct sender){service, service->created, .tokens.lock = PTHREAD_MUTEX_INITIALIZER,
-                              .timer = {.run = admit_waiting, .context = sender}};
+    sender->service = service;
+    sender->next = service->created;
+    sender->tokens.lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    sender->timer = (struct net_timer){.run = admit_waiting, .context = sender};
     (void)snprintf(sender->queue, sizeof sender->queue, NOTIFY_OUTBOX "%s", provider);
     link_init(&sender->waiting);
     for (size_t i = 0; i < CONNECTIONS; i++) {

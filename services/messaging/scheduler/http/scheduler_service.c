@@ -350,16 +350,18 @@ static sdb_status start_scheduler(sdb_server *server, void **out_state)
 {
     const size_t slot_count = SLOT_SQL + (size_t)sdb__setting_number(server, "jobs.max_sql");
     const uint64_t max_sql_ms = sdb__setting_number(server, "jobs.max_sql_time");
-    struct scheduler *scheduler = sdb__mem_alloc(
-        server->allocator, sizeof *scheduler + slot_count * sizeof *scheduler->slots);
+    struct scheduler *scheduler = sdb__mem_zalloc(
+        server->allocator, 1, sizeof *scheduler + slot_count * sizeof *scheduler->slots);
     sdb_status status;
 
     if (!scheduler) return SDB_NOMEM;
-    *scheduler = (struct scheduler){
-        server, .poller = {server, choose_slots, fill_slots, start_slots, .context = scheduler},
-        .sync = {.done = start_sync, .context = scheduler},
-        .max_sql_ms = max_sql_ms,
-        .lock = PTHREAD_MUTEX_INITIALIZER, .slot_count = slot_count};
+    scheduler->server = server;
+    scheduler->poller =
+        (struct poller){server, choose_slots, fill_slots, start_slots, .context = scheduler};
+    scheduler->sync = (struct durable_wait){.done = start_sync, .context = scheduler};
+    scheduler->max_sql_ms = max_sql_ms;
+    scheduler->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    scheduler->slot_count = slot_count;
     for (size_t i = 0; i < slot_count; i++)
         scheduler->slots[i] = (struct scheduler_slot){
             scheduler, {.run = run_slot, .done = after_slot, .context = &scheduler->slots[i]},

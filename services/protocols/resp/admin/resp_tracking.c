@@ -533,9 +533,9 @@ static sdb_status start_tracker(struct resp_connection *c)
     struct resp_tracking *tracking = service->tracking;
 
     if (!tracking) {
-        tracking = service->tracking = sdb__mem_alloc(allocator, sizeof *tracking);
+        tracking = service->tracking = sdb__mem_zalloc(allocator, 1, sizeof *tracking);
         if (!tracking) return FAIL(SDB_NOMEM, "out of memory for tracking");
-        *tracking = (struct resp_tracking){.service = service};
+        tracking->service = service;
         link_init(&tracking->trackers);
         link_init(&tracking->expiries);
         TRY(sdb__topics_init(&tracking->keys, allocator));
