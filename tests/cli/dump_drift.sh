@@ -13,11 +13,16 @@ for policy in REPLACE IGNORE; do
     sed 's|/ 1|/ 2|' same.sql >other.sql
     run "$sdb" other.sdb ".read other.sql"
     like "$status:$err" "1:*UNIQUE constraint failed: t.y*" "$policy: a clash is an error"
+    sed 's/ OR ABORT//' other.sql >old.sql
+    run "$sdb" old.sdb ".read old.sql"
+    like "$status:$err" '0:*ON CONFLICT drops a row of "t"*' "$policy: an older dump warns of it"
 done
 
 "$sdb" plain.sdb "CREATE TABLE t(x UNIQUE ON CONFLICT REPLACE); CREATE TABLE u(x, y AS (x));
     INSERT INTO t VALUES (1); INSERT INTO u VALUES (1)"
 is "$("$sdb" plain.sdb .dump | grep -c '^INSERT INTO')" 2 "other tables get a plain INSERT"
+run "$sdb" plain.sdb "CREATE TEMP TABLE t(z); INSERT INTO t VALUES (7)" ".dump t"
+like "$out" '*INSERT INTO "t" VALUES(1);*' "a temporary table does not hide the rows of another"
 
 python3 - <<'PYTHON'
 import sqlite3

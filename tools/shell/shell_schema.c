@@ -263,7 +263,7 @@ static int dump_rows(struct dumping *d, const char *verb, const char *table, boo
     struct bytebuf text = {0}, head = {0};
     int done;
 
-    bytebuf_add_text(&text, "PRAGMA table_info(");
+    bytebuf_add_text(&text, "PRAGMA main.table_info(");
     bytebuf_add_quoted_text(&text, table, '"');
     bytebuf_add_text(&text, ")");
     bytebuf_add_text(&head, verb);
@@ -273,7 +273,7 @@ static int dump_rows(struct dumping *d, const char *verb, const char *table, boo
     bytebuf_add_text(&d->select, "SELECT ");
     bytebuf_add_quoted_text(&d->select, bytebuf_text(&head), '\'');
     done = run(d->shell, &text, add_column, d);
-    bytebuf_add_text(&d->select, " || ')' FROM ");
+    bytebuf_add_text(&d->select, " || ')' FROM main.");
     bytebuf_add_quoted_text(&d->select, table, '"');
     if (!done) done = run(d->shell, &d->select, print_line, statement_end);
     bytebuf_done(&text);
@@ -459,7 +459,7 @@ static int dump_table_rows(struct dumping *d, const char *table, sdb_slice defin
     bytebuf_add(&text, definition.data, definition.size);
     bytebuf_add_text(&select, "SELECT 1 FROM pragma_table_xinfo(");
     bytebuf_add_quoted_text(&select, table, '\'');
-    bytebuf_add_text(&select, ") WHERE hidden > 1 AND instr(lower(");
+    bytebuf_add_text(&select, ", 'main') WHERE hidden > 1 AND instr(lower(");
     bytebuf_add_quoted_text(&select, bytebuf_text(&text), '\'');
     bytebuf_add_text(&select, "), 'conflict')");
     select.failed |= text.failed;

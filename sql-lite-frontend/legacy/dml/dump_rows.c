@@ -2,9 +2,11 @@
 /* dump_rows.c: the rows that only a text dump may load (dump_rows.h). */
 #include "sql-lite-frontend/legacy/dml/dump_rows.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/text/warning_list.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/exec/stmt_state.h"
 #include "sql-lite-frontend/expr/exprs.h"
@@ -193,7 +195,7 @@ sdb_status sdb__dump_warn_of_key(struct writer *w, const struct index *index, in
     return SDB_OK;
 }
 
-sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index)
+static sdb_status request_other_key(const struct writer *w, const struct index *index)
 {
     const struct schema *schema = w->eval.run->schema;
     struct sdb_sql *sql = w->eval.run->sql;
@@ -204,5 +206,27 @@ sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index
         return sdb__migrate_request(sql, KEY_KEEPS_ZEROS, w->table, index);
     if (index && index->state == INDEX_READY && version_of_keys(schema, index))
         return sdb__migrate_request(sql, KEY_HAS_DUPLICATES, w->table, index);
+    return SDB_OK;
+}
+
+/* A dump of SQLite or of an earlier release has no OR ABORT to override the key's own policy. */
+static void warn_if_row_is_dropped(const struct writer *w, const struct index *index)
+{
+    char message[WARNING_BYTES];
+
+    if (!index || !dump_has_row_of(w) || !index_may_use_generated(index)) return;
+    const enum conflict how = writer_policy(w, index->conflict);
+
+    if (how != CONFLICT_REPLACE && how != CONFLICT_IGNORE) return;
+    (void)snprintf(message, sizeof message, "ON CONFLICT drops a row of \"%.100s\", since two rows "
+                   "have equal generated columns; if this is a dump, the build that wrote it "
+                   "computed them differently", w->table->name);
+    sdb_sql_warn(w->eval.run->sql, message);
+}
+
+sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index)
+{
+    TRY(request_other_key(w, index));
+    warn_if_row_is_dropped(w, index);
     return SDB_OK;
 }

@@ -54,7 +54,8 @@ SDB_MUST_USE sdb_status sdb__dump_warn_of_key(struct writer *w, const struct ind
                                               int64_t number);
 /*
  * The row collides in an index, or in its own key if that is NULL. Fails with a request to restart
- * the statement (legacy/api/migrate.h) if another form of that key could hold it.
+ * the statement (legacy/api/migrate.h) if another form of that key could hold it. Warns if the
+ * key has generated columns, and its ON CONFLICT clause is about to drop a row of a dump.
  */
 SDB_MUST_USE sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index);
 
