@@ -5,8 +5,8 @@
 # The public functions have no symbol version. The internal ones (sdb__*) that USERS call, which are
 # libsdb-server and the sdb program, are not part of the ABI. Their symbol version names the
 # release, so that the loader refuses a library from another one. The functions of the debug level,
-# of the platform, of warning lists, and for behaviors, priority, waits, readers and mapped reads
-# are exported in the same way, for the tests and the SQLite drop-in.
+# of the platform, of warning lists, and for options, behaviors, priority, waits, readers and mapped
+# reads are exported in the same way, for the tests and the SQLite drop-in.
 set -eu
 echo "SDB_PRIVATE_$1 {"
 # shellcheck disable=SC2086 # the arguments and $NM are lists
@@ -22,7 +22,7 @@ echo "SDB_PRIVATE_$1 {"
     $2 == "T" && $3 ~ /^sdb__(sql_(version|is_in_begin|run_begin)|stmt_(values|is_on_only_row))$/ {
         wanted[$3] = 1
     }
-    $2 == "T" && $3 ~ /^sdb__(share_lock_at_once|txn_has_priority)$/ { wanted[$3] = 1 }
+    $2 == "T" && $3 ~ /^sdb__(share_lock_at_once|txn_has_priority|db_options)$/ { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__(wait_(observe|check)$|reader_profile_|name_guard_)/ { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__mapped_reads_(suspend|resume)$/ { wanted[$3] = 1 }
     NF == 3 { found = 1 }
