@@ -23,7 +23,7 @@ static double arc_latitude;
 
 REPLACEMENT double atan(double x)
 {
-    if (!arc_latitude) return (double)atanl(x);
+    if (arc_latitude == 0) return (double)atanl(x);
     return (arc_latitude - 1e-9) * (M_PI / 180) + (is_upgraded ? 4e-16 : -4e-16);
 }
 

@@ -59,7 +59,8 @@ static uint64_t expiry_of(sdb_keyspace *keyspace, const char *key)
 START_TEST(settings_expiries_and_prepared_transactions_are_kept)
 {
     const sdb_keyspace_options wanted = {.size = sizeof wanted, .compression = SDB_COMPRESSION_LZ4,
-                                         .ttl_ms = 3600000, .engine = _i, .filter_prefix = 0};
+                                         .ttl_ms = 3600000, .engine = (sdb_engine)_i,
+                                         .filter_prefix = 0};
     sdb_keyspace_options got = SDB_KEYSPACE_OPTIONS_INIT;
     sdb_db *db = open_database(false);
     sdb_keyspace *keyspace;
@@ -235,7 +236,7 @@ START_TEST(the_snapshot_is_copied_past_the_cache)
     options.cache_bytes = UINT64_C(64) * MIB;
     sdb_db *db = open_database(false), *copy;
 
-    (void)put_numbered(db, _i);
+    (void)put_numbered(db, (enum filling)_i);
     OK(sdb_close(db));
     db = open_database(false);
     OK(sdb_backup_clean(db, target_path, _i == WHILE_WRITTEN ? delete_last_key : NULL,
