@@ -18,7 +18,12 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 
+/* Without optimization, the inlined copies share no stack slots, and a frame would take 29 KiB. */
+#ifdef __OPTIMIZE__
 #define KERNEL_BODY static inline __attribute__((always_inline))
+#else
+#define KERNEL_BODY static inline
+#endif
 
 enum { FLOAT_LANES = 8, WIDENED_BLOCK = 1024 };
 typedef float float_lanes __attribute__((vector_size(FLOAT_LANES * sizeof(float))));
