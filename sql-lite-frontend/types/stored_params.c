@@ -5,8 +5,14 @@
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
-/* What is kept as it was bound. */
-enum { KEEPS_ZONE = 1, KEEPS_TEXT = 2, KEEPS_EXCESS = 4 };
+/* What is kept as it was bound. A numeric column takes 'true' only once it is a BOOLEAN. */
+enum { KEEPS_ZONE = 1, KEEPS_TEXT = 2, KEEPS_EXCESS = 4, ONLY_NUMERALS = 8 };
+
+static bool is_kept_text(struct parse *p, const struct expr *x, unsigned keeps)
+{
+    return keeps & KEEPS_TEXT && sdb__param_is_text(p, x) &&
+           (!(keeps & ONLY_NUMERALS) || is_spelled_number(sdb__param_spelled_type(p, x)));
+}
 
 /* What the argument `arg` of a call keeps of `keeps`. The call is not yet resolved. */
 static unsigned argument_keeps(const struct expr *call, const struct item *arg, unsigned position,
@@ -34,8 +40,7 @@ static void keep_bound_values(struct parse *p, struct expr *x, unsigned keeps,
         if (p->param_types->drops_zone &&
             strict_is_datetime(strict_of(type ? type : sdb__param_spelled_type(p, x))))
             return;
-        if (type ? type == STRICT_TIMESTAMPTZ && keeps & KEEPS_ZONE
-                 : keeps & KEEPS_TEXT && sdb__param_is_text(p, x))
+        if (type ? type == STRICT_TIMESTAMPTZ && keeps & KEEPS_ZONE : is_kept_text(p, x, keeps))
             x->is_standard = false;
     } else if (x->kind == EXPR_CASE && x->op != OP_AND) {
         for (const struct item *i = x->list.first; i; i = i->next)
@@ -55,7 +60,7 @@ void sdb__type_stored_params(struct parse *p, struct expr *x, enum strict_type t
     if (type == STRICT_TEXT)
         keep_bound_values(p, x, KEEPS_ZONE, KEEPS_ZONE | KEEPS_TEXT);
     else if (type == STRICT_DECIMAL || type == STRICT_INTEGER)
-        keep_bound_values(p, x, 0, KEEPS_TEXT);
+        keep_bound_values(p, x, 0, KEEPS_TEXT | ONLY_NUMERALS);
     else if (type == STRICT_NONE || type == STRICT_ANY || type == STRICT_BLOB)
         keep_bound_values(p, x, 0, KEEPS_ZONE | KEEPS_EXCESS);
 }

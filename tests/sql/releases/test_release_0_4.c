@@ -130,6 +130,15 @@ START_TEST(an_integer_does_not_round_bound_text)
 }
 END_TEST
 
+START_TEST(bound_text_beside_a_boolean_reaches_an_integer_column)
+{
+    static const char update[] = "UPDATE t SET n = coalesce(?, n > 0) RETURNING n";
+
+    ck_assert_str_eq(with_bound(update, NULL, "false"), "0");
+    ck_assert_str_eq(with_bound(update, NULL, "t"), "1");
+}
+END_TEST
+
 START_TEST(a_real_does_not_round_a_long_bound_number)
 {
     static const char *const kept[] = {LONG_DECIMAL, "9007199254740993", "0.30000000000000003"};
@@ -292,6 +301,7 @@ int main(void)
     tcase_add_test(cases, any_text_of_the_option_is_parsed_within_its_bounds);
     tcase_add_test(cases, one_behavior_brings_no_other);
     tcase_add_loop_test(cases, an_integer_does_not_round_bound_text, 0, 2);
+    tcase_add_test(cases, bound_text_beside_a_boolean_reaches_an_integer_column);
     tcase_add_test(cases, a_real_does_not_round_a_long_bound_number);
     tcase_add_test(cases, a_long_bound_number_sorts_among_reals);
     tcase_add_test(cases, a_long_bound_number_passes_whole_beside_an_integer);
