@@ -97,6 +97,13 @@ def text_of_any_number_is_a_boolean(case: Case) -> object:
 
 
 @rule
+def inferred_member_is_not_rounded(case: Case) -> object:
+    """A list that an import has inferred as INTEGER[] refuses 9.5, which DuckDB rounds."""
+    match = re.match(r"the inferred type INTEGER would round (-?\d+\.\d*[1-9])0*;", case.ours.error)
+    return case.aspect == "sdb fails" and match and match[1] in case.step
+
+
+@rule
 def two_constant_nulls_compare(case: Case) -> object:
     """NULL::TIME < NULL::DATE is NULL, as in release 0.4.0."""
     return (_duckdb_fails(case, "Cannot compare values of type TIME and type DATE")
