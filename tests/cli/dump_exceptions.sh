@@ -100,4 +100,8 @@ run "$sdb" fts.sdb "begin; pragma writable_schema = 1;
     pragma writable_schema = false; SELECT rowid FROM f('word'); commit"
 is "$status:$out" 0:1 "a virtual table of SQLite's dump loads in any spelling"
 
+run "$sdb" :memory: "CREATE TABLE t(a); CREATE TABLE u(a); CREATE VIEW v AS SELECT 1; DROP TABLE u;
+    PRAGMA foreign_keys = OFF; BEGIN; INSERT INTO t VALUES (1); COMMIT; SELECT a FROM t"
+is "$status:$out" 0:1 "a dropped entry is not taken for the newest table"
+
 done_testing

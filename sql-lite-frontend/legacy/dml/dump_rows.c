@@ -45,6 +45,7 @@ static bool is_newest_table(const struct schema *schema, const struct table *tab
     for (size_t i = table->database == DATABASE_MAIN ? list->count : 0; i-- > 0;) {
         const struct entry *entry = &list->items[i].entry;
 
+        if (list->items[i].state == DROPPED) continue;
         if (strcmp(entry->kind, "table") == 0 && strncmp(entry->name, "sqlite_", 7) != 0)
             return sdb__name_compare(entry->name, table->name) == 0;
     }
