@@ -72,7 +72,8 @@ def invalid_rows() -> None:
     sdb("import", "imported.sdb", "a.db")
     sdb("convert", "a.db")
     dump = sdb("a.db", ".dump")
-    assert dump.count("PRAGMA") == 1, "a server refuses any but foreign_keys"
+    assert [line for line in dump.splitlines() if "PRAGMA" in line] == [
+        "PRAGMA foreign_keys=OFF;", "PRAGMA loading_dump=ON;"]
     sdb("text.sdb", stdin=dump)
     for file in ("imported.sdb", "a.db", "text.sdb"):
         assert sdb(file, *(f"SELECT v FROM {t}" for t in types)) == "x\n" * len(types), file

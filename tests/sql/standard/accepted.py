@@ -99,8 +99,8 @@ def text_of_any_number_is_a_boolean(case: Case) -> object:
 @rule
 def inferred_member_is_not_rounded(case: Case) -> object:
     """A list that an import has inferred as INTEGER[] refuses 9.5, which DuckDB rounds."""
-    match = re.match(r"the inferred type INTEGER would round (-?\d+\.\d*[1-9])0*;", case.ours.error)
-    return case.aspect == "sdb fails" and match and match[1] in case.step
+    return (case.aspect == "sdb fails" and re.match(r"(INSERT INTO|UPDATE) t\b.*\bln\b", case.step)
+            and re.match(r"the inferred type INTEGER would round -?\d+\.0*[1-9]", case.ours.error))
 
 
 @rule
