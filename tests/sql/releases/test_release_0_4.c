@@ -135,7 +135,7 @@ START_TEST(bound_text_beside_a_boolean_reaches_an_integer_column)
     static const char update[] = "UPDATE t SET n = coalesce(?, n > 0) RETURNING n";
 
     ck_assert_str_eq(with_bound(update, NULL, "false"), "0");
-    ck_assert_str_eq(with_bound(update, NULL, "t"), "1");
+    ck_assert_str_eq(with_bound(update, NULL, "true"), "1");
 }
 END_TEST
 

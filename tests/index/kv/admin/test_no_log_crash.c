@@ -52,7 +52,7 @@ static size_t value_size(uint64_t number)
 static sdb_status commit(const struct store *s, uint64_t number, sdb_durability durability)
 {
     const uint64_t slot = number % SLOTS, one = 1;
-    uint8_t value[VALUE_BYTES_MAX];
+    static uint8_t value[VALUE_BYTES_MAX];
     sdb_txn *txn;
     sdb_status status = sdb_txn_begin(s->db, SDB_TXN_WRITE, &txn);
 
