@@ -183,8 +183,10 @@ static void replace_first(void)
 
 START_TEST(a_value_replaced_while_it_is_read_is_not_cached)
 {
-    put_values(1, 1, 0);
-    (void)expect_value(1, 0);
+    put_values(1, 2, 0);
+    OK(sdb_checkpoint(db)); /* so that its space is not reused, and the read succeeds */
+    (void)expect_value(2, 0);
+    (void)expect_value(2, 0); /* lets the next value be cached at its first read */
     before_large_allocation = replace_first;
     (void)expect_value(1, 0);
     ck_assert(!before_large_allocation);

@@ -197,6 +197,7 @@ START_TEST(copied_tables_survive_a_power_failure)
     ck_assert_int_eq(sdb__txn_written_bytes(sdb_sql_txn(to)) < (uint64_t)16 * KIB,
                      _i <= TO_ENCRYPTED);
     OK(sdb_sql_exec(to, "COMMIT", NULL, NULL));
+    OK(sdb__sim_restart(io, 0)); /* before the close, whose erasure would run a checkpoint */
     sdb_changes_close(changes);
     sdb_sql_close(to);
     copy = kv_lose_power(io, &options, copy);
