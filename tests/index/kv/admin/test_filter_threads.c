@@ -10,10 +10,11 @@
 
 enum { ENTRIES = 3000, ENGINES = 2 };
 
-/* The test's timeout ends a wait that is in vain. */
+/* A wait that is in vain fails before the test's timeout, which would not count for a mutant. */
+enum { POLLS_MAX = 40000 };
 #define AWAIT(condition)                                                                           \
-    do sdb__clock_sleep_ns(SDB_MS_NS);                                                             \
-    while (!(condition))
+    for (unsigned polls = 0; sdb__clock_sleep_ns(SDB_MS_NS), !(condition);)                        \
+    ck_assert_msg(++polls < POLLS_MAX, "never true: %s", #condition)
 
 static const sdb_compaction_filter_options often = {.size = sizeof often, .interval_ms = 1};
 static struct kv_folder folder;
