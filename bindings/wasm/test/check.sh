@@ -54,8 +54,9 @@ run_tests test/*.test.js
 
 wrap tests/compat/sql_runner
 wrap tests/sql/check_slt
-for replay in "sql $work/sql_runner" "node node_modules"; do
-    # shellcheck disable=SC2086 # two words
+# PRAGMA mmap_size has no effect here.
+for replay in "sql $work/sql_runner --unchanged setting/mmap_size/values" "node node_modules"; do
+    # shellcheck disable=SC2086 # several words
     /usr/bin/python3 -B "$top/tests/compat/corpus/corpus.py" --sdb "$SDB" $replay >log 2>&1
     is $? 0 "the ${replay%% *} corpus gets the recorded answers"
     sed 's/^/# /' log
