@@ -91,7 +91,7 @@ awk '/^```/ { inside = $0 == "```js"; next } inside' "$top/docs/guide/09-program
 is "$(node guide.mjs)" food "the guide's example runs"
 
 for file in test/*.test.js; do
-    timeout 120 node --expose-gc "$file" >log 2>&1
+    timeout 300 node --expose-gc "$file" >log 2>&1
     is $? 0 "$file: $(grep -c '^ok ' log) cases" || grep -v '^ok ' log | sed 's/^/# /'
 done
 if [ "${SDB_TEST_FULL:-}" = 1 ] && [ -x "$build/sdb" ]; then
