@@ -207,16 +207,25 @@ test('a full quota fails a commit, and loses nothing', async t => {
   await browser.limitQuota(60e6);
   await assert.rejects(first.run(commitUntilFailure, 3e6), /SQLITE_FULL.*quota is used up/);
   await assert.rejects(first.run(() => sdb.files.write('big', new Uint8Array(70e6))), /quota/);
-  assert.deepStrictEqual(await first.run(() => [
-    db.prepare('SELECT count(*) FROM t').pluck().get(),
-    db.pragma('integrity_check', { simple: true }),
-  ]), [acknowledged, 'ok']);
+  assert.strictEqual(await first.run(() => db.prepare('SELECT count(*) FROM t').pluck().get()),
+    acknowledged);
   await first.page.close();
   assert(acknowledged > 0);
 
   const second = await newTab(t, { storage: 'quota' });
-  await checkCommits(second, acknowledged);
-  assert.deepStrictEqual(await second.run(async () => {
+  assert.strictEqual(await second.run(() =>
+    new sdb.Database('app.sdb').prepare('SELECT count(*) FROM t').pluck().get()), acknowledged);
+  await second.page.close();
+
+  // The integrity check begins with a checkpoint, which needs space.
+  await browser.limitQuota(null);
+  const third = await newTab(t, { storage: 'quota' });
+  await checkCommits(third, acknowledged);
+  await third.page.close();
+
+  await browser.limitQuota(20e6);
+  const fourth = await newTab(t, { storage: 'quota' });
+  assert.deepStrictEqual(await fourth.run(async () => {
     sdb.files.remove('app.sdb');
     for (const name of 'abc') {
       await sdb.files.ready();

@@ -4,10 +4,12 @@
 'use strict';
 
 const { execFileSync } = require('node:child_process');
+const { setTimeout: delay } = require('node:timers/promises');
 const puppeteer = require('puppeteer-core');
 
 const PREFERENCES = {
   'network.manage-offline-status': false,
+  'dom.ipc.processPrelaunch.enabled': false, // a new tab must not get a process that was killed
   'dom.quotaManager.temporaryStorage.fixedLimit': 10e6, // KiB
 };
 
@@ -53,6 +55,7 @@ async function start(executablePath, userDataDir) {
           if (error.code !== 'ESRCH') throw error; // that of a closed tab may have just ended
         }
       }
+      while (contentProcesses(browser.process().pid).some(id => ids.includes(id))) await delay(10);
     },
     close: () => browser.close(),
   };
