@@ -37,7 +37,9 @@ run "$sdb" --no-log t.sdb .changes
 like "$status:$err" "1:*a change stream needs a log*" "a change stream is refused"
 run "$sdb" kv put --no-log --archive archive t.sdb users alice 1
 like "$status:$err" "1:*an archive needs a log*" "so is an archive"
-run "$sdb" serve --no-log t.sdb
-is "$status" 2 "the server has no such option"
+if is_configured WITH_SERVER; then
+    run "$sdb" serve --no-log t.sdb
+    is "$status" 2 "the server has no such option"
+fi
 
 done_testing

@@ -15,8 +15,11 @@ skip_unless()
 # replays LANGUAGE PATH: CORPUS_SCRIPTS can hold a pattern of the scripts to replay.
 replays()
 {
+    unchanged=
+    # PRAGMA mmap_size has no effect on that platform.
+    ! is_configured SDB_PLATFORM_POSIX || unchanged=setting/mmap_size/values
     /usr/bin/python3 -B "$top/tests/compat/corpus/corpus.py" --only "${CORPUS_SCRIPTS:-**}" \
-        --sdb "$sdb" "$1" "$2" >replay.log 2>&1
+        --unchanged "$unchanged" --sdb "$sdb" "$1" "$2" >replay.log 2>&1
     is $? 0 "the $1 corpus gets the recorded answers"
     sed 's/^/# /' replay.log
 }

@@ -3,9 +3,11 @@
 #include "tests/index/kv/admin/byte_search.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "engine/base/clock.h"
 
@@ -20,18 +22,24 @@ void make_marker(unsigned number, char out[MARKER_SIZE + 1])
     out[MARKER_SIZE] = '\0';
 }
 
-/* A background thread may have removed the file. */
+/*
+ * A background thread may have removed the file. On the POSIX platform, close() keeps the process's
+ * locks on it, and fclose() would not.
+ */
 static void append_file(const char *path, size_t size)
 {
-    FILE *file = fopen(path, "rb");
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-    if (!file) return;
+    if (fd < 0) return;
     uint8_t *grown = realloc(contents, contents_size + size + 1);
 
     ck_assert_ptr_nonnull(grown);
     contents = grown;
-    contents_size += fread(contents + contents_size, 1, size, file);
-    ck_assert_int_eq(fclose(file), 0);
+    for (ssize_t got; size && (got = read(fd, contents + contents_size, size)) > 0;) {
+        contents_size += (size_t)got;
+        size -= (size_t)got;
+    }
+    ck_assert_int_eq(close(fd), 0);
 }
 
 static void write_contents(const char *path, size_t from)

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "engine/platform/os.h"
 #include "tests/index/kv/admin/erasure_fixture.h"
+#include "wal/wal.h"
 
 enum { POLLS_MAX = 6000 };
 
@@ -142,6 +144,18 @@ static void create_erased_file(unsigned rows, int engine)
     OK(sdb_close(db));
 }
 
+/* Where space cannot be preallocated, a new segment of the log is filled with zeros. */
+static uint64_t bytes_of_zeroed_segment(void)
+{
+    FILE *file = tmpfile();
+
+    ck_assert_ptr_nonnull(file);
+    const bool can_allocate = sdb__os_allocate(fileno(file), 0, KIB, false) == 0;
+
+    ck_assert_int_eq(fclose(file), 0);
+    return can_allocate ? 0 : WAL_SEGMENT_LEAST;
+}
+
 START_TEST(the_first_erasure_after_an_open_costs_what_was_deleted)
 {
     const unsigned rows = (unsigned)suite_count(20000, 400000);
@@ -164,7 +178,8 @@ START_TEST(the_first_erasure_after_an_open_costs_what_was_deleted)
            _i ? "LSM" : "B+tree", (unsigned)(read / KIB), (unsigned)(written / KIB),
            (unsigned)(stats.file_bytes / KIB), (unsigned)(stats.used_bytes / KIB));
     ck_assert_uint_lt(read, _i ? stats.used_bytes / 2 : UINT64_C(128) * KIB);
-    ck_assert_uint_lt(written, _i ? stats.used_bytes / 2 : UINT64_C(128) * KIB);
+    ck_assert_uint_lt(written, _i ? stats.used_bytes / 2
+                                  : UINT64_C(128) * KIB + bytes_of_zeroed_segment());
     OK(sdb_close(db));
 }
 END_TEST
