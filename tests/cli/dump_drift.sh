@@ -18,6 +18,17 @@ for policy in REPLACE IGNORE; do
     like "$status:$err" '0:*ON CONFLICT drops a row of "t"*' "$policy: an older dump warns of it"
 done
 
+for column in 'AS (x / 2) UNIQUE ON CONFLICT REPLACE' \
+    'AS (nullif(x, 3)) NOT NULL ON CONFLICT IGNORE'; do
+    script="BEGIN; CREATE TABLE t(x, s, y $column);
+        INSERT INTO t VALUES(2, replace('a|b', '|', char(10)));
+        INSERT INTO t VALUES(3, 'c'); COMMIT"
+    run "$sdb" :memory: "PRAGMA foreign_keys=OFF; $script"
+    like "$status:$err" '0:*ON CONFLICT drops a row of "t"*' "$column: a dump of SQLite warns"
+    run "$sdb" :memory: "$script"
+    is "$status:$err" 0: "$column: another transaction does not"
+done
+
 "$sdb" plain.sdb "CREATE TABLE t(x UNIQUE ON CONFLICT REPLACE); CREATE TABLE u(x, y AS (x));
     INSERT INTO t VALUES (1); INSERT INTO u VALUES (1)"
 is "$("$sdb" plain.sdb .dump | grep -c '^INSERT INTO')" 2 "other tables get a plain INSERT"

@@ -210,24 +210,26 @@ static sdb_status request_other_key(const struct writer *w, const struct index *
     return SDB_OK;
 }
 
-/* A dump of SQLite or of an earlier release has no OR ABORT to override the key's own policy. */
-static void warn_if_row_is_dropped(const struct writer *w, const struct index *index)
+/* SQLite's dumps also have calls in their rows, so the form of the statement does not count. */
+void sdb__dump_warn_of_dropped_row(const struct writer *w)
 {
+    struct sdb_sql *sql = w->eval.run->sql;
     char message[WARNING_BYTES];
 
-    if (!index || !dump_has_row_of(w) || !index_may_use_generated(index)) return;
-    const enum conflict how = writer_policy(w, index->conflict);
-
-    if (how != CONFLICT_REPLACE && how != CONFLICT_IGNORE) return;
-    (void)snprintf(message, sizeof message, "ON CONFLICT drops a row of \"%.100s\", since two rows "
-                   "have equal generated columns; if this is a dump, the build that wrote it "
-                   "computed them differently", w->table->name);
-    sdb_sql_warn(w->eval.run->sql, message);
+    if (w->conflict != CONFLICT_DEFAULT || w->upserts || sql->trigger_depth ||
+        !sdb__dump_has_table(sql, w->table))
+        return;
+    (void)snprintf(message, sizeof message, "ON CONFLICT drops a row of \"%.100s\" because of a "
+                   "generated column; if this is a dump, the build that wrote it computed that "
+                   "column differently", w->table->name);
+    sdb_sql_warn(sql, message);
 }
 
 sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index)
 {
     TRY(request_other_key(w, index));
-    warn_if_row_is_dropped(w, index);
+    if (index && (index->conflict == CONFLICT_REPLACE || index->conflict == CONFLICT_IGNORE) &&
+        index_may_use_generated(index))
+        sdb__dump_warn_of_dropped_row(w);
     return SDB_OK;
 }
