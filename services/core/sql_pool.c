@@ -42,11 +42,18 @@ static const char needs_write[] = "the token has the read role, which cannot wri
 static const char needs_admin[] = "this statement needs the admin role";
 static const char prepare_is_last[] = "PREPARE TRANSACTION must be the last statement of a request";
 
+/* A server grants no exceptions for a dump. It ignores the request, as the rows may need none. */
+static bool sets_loading_dump(const sdb_access *access)
+{
+    return access->action == SDB_PRAGMA && access->what && access->detail &&
+           sdb__http_has_token("loading_dump", access->what);
+}
+
 static const char *check_pragma(struct sql_connection *connection, const sdb_access *access)
 {
     const char *name = access->what ? access->what : "";
 
-    if (sdb__http_has_token(listing_pragmas, name)) return NULL;
+    if (sdb__http_has_token(listing_pragmas, name) || sets_loading_dump(access)) return NULL;
     if (sdb__http_has_token("database_list", name))
         return connection->role < SDB_ROLE_ADMIN ? needs_admin : NULL;
     if (sdb__http_has_token("vacuum, wal_checkpoint", name)) {
@@ -152,8 +159,9 @@ static sdb_verdict authorize(void *context, const sdb_access *access)
     struct sql_connection *connection = context;
     const char *denial = connection->is_internal ? NULL : check_action(connection, access);
 
+    if (connection->is_internal) return SDB_ALLOW;
     /* The client's PREPARE TRANSACTION takes effect in sdb__sql_end. */
-    if (!denial) return *connection->prepare && !connection->is_internal ? SDB_IGNORE : SDB_ALLOW;
+    if (!denial) return *connection->prepare || sets_loading_dump(access) ? SDB_IGNORE : SDB_ALLOW;
     connection->denial = denial;
     return SDB_DENY;
 }

@@ -105,6 +105,9 @@ START_TEST(requests_share_no_state)
     EXPECT(client_sql(ADMIN, "CREATE TABLE temp.t(a)"), 403, "temporary");
     EXPECT(client_sql(ADMIN, "PRAGMA case_sensitive_like = ON"), 403, "share connections");
     EXPECT(client_sql(ADMIN, "PRAGMA foreign_keys = ON"), 403, "foreign_keys");
+    EXPECT(client_sql(WRITER, "PRAGMA loading_dump = ON; CREATE TABLE d(v VECTOR(2))"), 200, "");
+    EXPECT(client_sql(WRITER, "PRAGMA loading_dump = ON; CREATE TABLE e(v VECTOR(2)); "
+                              "INSERT INTO e VALUES ('x')"), 409, "a vector must be");
     EXPECT(client_sql(ADMIN, "BEGIN"), 403, "one transaction");
     EXPECT(client_sql(WRITER, "SAVEPOINT s"), 200, "");
     EXPECT(client_sql(WRITER, "RELEASE s"), 400, "no such savepoint");
