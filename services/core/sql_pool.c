@@ -157,9 +157,10 @@ static const char *check_action(struct sql_connection *connection, const sdb_acc
 static sdb_verdict authorize(void *context, const sdb_access *access)
 {
     struct sql_connection *connection = context;
-    const char *denial = connection->is_internal ? NULL : check_action(connection, access);
+    const char *denial;
 
     if (connection->is_internal) return SDB_ALLOW;
+    denial = check_action(connection, access);
     /* The client's PREPARE TRANSACTION takes effect in sdb__sql_end. */
     if (!denial) return *connection->prepare || sets_loading_dump(access) ? SDB_IGNORE : SDB_ALLOW;
     connection->denial = denial;
