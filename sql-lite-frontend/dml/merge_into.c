@@ -15,9 +15,10 @@
 #include "sql-lite-frontend/plan/plan.h"
 #include "sql-lite-frontend/plan/select/plan_select.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
+#include "sql-lite-frontend/types/typing.h"
 
 struct merge_step {
-    const struct merge_clause *clause;
+    struct merge_clause *clause;
     struct changer *action;    /* NULL: DO NOTHING */
     struct items values;
     struct code *condition, **codes;
@@ -56,7 +57,7 @@ static bool plan_actions(struct planner *planner, struct resolver *r, const stru
         if (sdb__expr_has_select(i->expr))
             sdb__parse_fail(r->p, SDB_INVALID, i->at,
                             "a MERGE with WITH cannot have a subquery in RETURNING");
-    for (const struct merge_clause *k = change->merge; k && r->p->status == SDB_OK; k = k->next) {
+    for (struct merge_clause *k = change->merge; k && r->p->status == SDB_OK; k = k->next) {
         struct merge_step *step = &m->steps[m->step_count++];
         struct change *own = k->action ? k->action->change : NULL;
 
@@ -124,6 +125,7 @@ static void resolve_step(struct resolver *r, struct select *core, const struct m
     if (step->clause->match == MERGE_SOURCE_ONLY) both.first->next = NULL;
     if (step->clause->match == MERGE_TARGET_ONLY) core->from.first = both.last;
     sdb__resolve_over(r, step->clause->condition, core);
+    sdb__type_lenient_condition(r->p, &step->clause->condition);
     sdb__resolve_items(r, &step->values, core);
     core->from = both;
     both.first->next = second;

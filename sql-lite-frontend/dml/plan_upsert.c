@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/exec/compile/compile.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/types/typing.h"
 
 /* Has a term of ON CONFLICT name an expression of an index as that one does. */
 static void match_part(struct resolver *r, const struct index *index, struct select *over,
@@ -124,6 +125,7 @@ bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struc
         sdb__change_mark_params(r->p, c, &u->sets, true, NULL);
         for (struct item *i = u->sets.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);
         sdb__resolve_over(r, u->where, over);
+        sdb__type_lenient_condition(r->p, &u->where);
         if (r->p->status != SDB_OK) return false;
         for (struct item *i = u->sets.first; i; i = i->next) prepare_action(c, excluded, i->expr);
         prepare_action(c, excluded, u->where);

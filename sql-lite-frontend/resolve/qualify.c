@@ -12,6 +12,7 @@
  */
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
+#include "sql-lite-frontend/types/typing.h"
 
 unsigned sdb__select_expose(struct parse *p, struct select *inner, struct expr *x)
 {
@@ -134,6 +135,7 @@ void sdb__resolve_qualified(struct resolver *r, struct select *core)
 
     if (p->status != SDB_OK) return;
     sdb__resolve_lowest_level(r, inner, qualify, &keys);
+    sdb__type_lenient_condition(p, &qualify);
     width = inner->result.count;
     order = inner->order;
     inner->order = (struct items){0};

@@ -27,16 +27,48 @@ static enum operand_check check_of(const struct comparison *c)
                                                                 : OPERAND_REFUSED;
 }
 
+enum { RETURNS_BOUND_WORD = 1, RETURNS_OTHER = 2 };
+
+/* What `x` can return besides truth values and NULL. A word is text such as 'true' or 'yes'. */
+static unsigned condition_returns(const struct parse *p, const struct expr *x)
+{
+    unsigned position = 0, all = 0;
+
+    if (x->kind == EXPR_PARAM) {
+        const enum strict_type spelled = sdb__expr_spelled_type(p, x);
+
+        return spelled == STRICT_TEXT || spelled == STRICT_BOOLEAN ? RETURNS_BOUND_WORD : 0;
+    }
+    if (x->strict.type == STRICT_BOOLEAN || expr_is_null_literal(x)) return 0;
+    if (x->strict.type || !sdb__expr_is_choice(x)) return RETURNS_OTHER;
+    for (const struct item *i = x->list.first; i; i = i->next)
+        if (sdb__choice_returns(x, position++)) all |= condition_returns(p, i->expr);
+    return x->right ? all | condition_returns(p, x->right) : all;
+}
+
+static bool is_standard_text(const struct expr *x)
+{
+    return x->is_standard && sdb__expr_type(x).type == STRICT_TEXT;
+}
+
+void sdb__type_lenient_condition(struct parse *p, struct expr **at)
+{
+    if (!*at || p->status != SDB_OK) return;
+    if (is_standard_text(*at) || (*at)->strict.flags & TEXT_OF_FILE ||
+        (p->param_types && (*at)->is_standard && condition_returns(p, *at) == RETURNS_BOUND_WORD))
+        sdb__operand_convert(p, at, strict_of(STRICT_BOOLEAN), OPERAND_ACCEPTED);
+}
+
 void sdb__type_condition(struct parse *p, struct expr **at)
 {
     if (*at && strict_is_nested((*at)->strict))
         sdb__parse_fail(p, SDB_INVALID, (*at)->at, "a list or struct is not a condition");
     if (*at && (*at)->kind == EXPR_PARAM && sdb__expr_spelled_type(p, *at) == STRICT_BOOLEAN)
         sdb__type_param_storage(p, *at);
-    if (*at && (*at)->is_standard && sdb__expr_type(*at).type == STRICT_TEXT)
+    if (*at && is_standard_text(*at))
         sdb__expr_coerce(p, at, strict_of(STRICT_BOOLEAN));
-    else if (*at && (*at)->strict.flags & TEXT_OF_FILE)
-        sdb__operand_convert(p, at, strict_of(STRICT_BOOLEAN), OPERAND_ACCEPTED);
+    else
+        sdb__type_lenient_condition(p, at);
 }
 
 void sdb__type_refuse_comparison(const struct typing *t, struct strict type, struct expr **at)

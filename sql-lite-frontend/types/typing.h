@@ -148,7 +148,9 @@ void sdb__type_condition_operands(struct parse *p, struct expr *x);
 
 /* ---- type_compare.c, time_operand.c ------------------------------------------------------- */
 
-/* Reads the text of a file as a BOOLEAN where it spells one. *at may be NULL. */
+/* Reads standard text, or that of a file, as a BOOLEAN where it spells one. *at may be NULL. */
+void sdb__type_lenient_condition(struct parse *p, struct expr **at);
+/* The same, but it refuses a list, a struct, and other text in a standard TEXT expression. */
 void sdb__type_condition(struct parse *p, struct expr **at);
 /* Whether a comparison is not a test for equality. */
 bool sdb__comparison_orders(const struct expr *x);

@@ -139,6 +139,48 @@ START_TEST(bound_text_beside_a_boolean_reaches_an_integer_column)
 }
 END_TEST
 
+START_TEST(a_bound_word_is_a_condition_as_its_literal_is)
+{
+    static const char *const queries[] = {
+        "SELECT count(*) FROM t WHERE ?", "SELECT count(*) FROM t WHERE n = 0 OR ?",
+        "SELECT count(*) FROM t WHERE coalesce(?, n < 0)",
+        "SELECT count(*) FILTER (WHERE CASE WHEN n > 0 THEN ? ELSE n < 0 END) FROM t",
+        "SELECT CASE WHEN ? THEN 1 ELSE 0 END", "SELECT 1 - count(*) FROM t WHERE NOT ?",
+        "SELECT count(*) FROM (SELECT n FROM t QUALIFY coalesce(?, row_number() OVER () = 5))"};
+    static const char *const words[][2] = {{"true", "1"}, {"t", "1"}, {"YES", "1"}, {"1", "1"},
+                                           {"false", "0"}, {"f", "0"}, {"no", "0"}, {"0", "0"}};
+
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
+        for (size_t j = 0; j < sizeof words / sizeof *words; j++)
+            ck_assert_msg(strcmp(with_bound(queries[i], NULL, words[j][0]), words[j][1]) == 0,
+                          "%s with %s", queries[i], words[j][0]);
+    ck_assert_str_eq(with_bound(queries[0], NULL, "abc"), "0");
+    DO("CREATE TABLE u(a ANY); INSERT INTO u VALUES ('t')");
+    ck_assert_str_eq(with_bound("SELECT count(*) FROM u WHERE coalesce(a, ?)", NULL, "no"), "0");
+}
+END_TEST
+
+START_TEST(a_word_is_a_condition_of_upsert_and_merge)
+{
+    static const char upsert[] = "INSERT INTO k VALUES (1, 0) ON CONFLICT (id) DO UPDATE "
+                                 "SET n = k.n + 1 WHERE %s RETURNING n";
+    static const char merge[] = "MERGE INTO k USING (SELECT 1 AS id) AS s ON k.id = s.id "
+                                "WHEN MATCHED AND %s THEN UPDATE SET n = n + 1 RETURNING n";
+    static const char *const literals[][2] = {{"'yes'", "3"}, {"'true'", "4"}, {"'no'", ""},
+                                              {"'abc'", ""}};
+    char text[200];
+
+    DO("CREATE TABLE k(id INTEGER PRIMARY KEY, n INTEGER); INSERT INTO k VALUES (1, 0)");
+    (void)snprintf(text, sizeof text, _i ? merge : upsert, "?");
+    ck_assert_str_eq(with_bound(text, NULL, "true"), "1");
+    ck_assert_str_eq(with_bound(text, NULL, "t"), "2");
+    for (size_t i = 0; i < sizeof literals / sizeof *literals; i++) {
+        (void)snprintf(text, sizeof text, _i ? merge : upsert, literals[i][0]);
+        GIVES(text, literals[i][1]);
+    }
+}
+END_TEST
+
 START_TEST(a_real_does_not_round_a_long_bound_number)
 {
     static const char *const kept[] = {LONG_DECIMAL, "9007199254740993", "0.30000000000000003"};
@@ -302,6 +344,8 @@ int main(void)
     tcase_add_test(cases, one_behavior_brings_no_other);
     tcase_add_loop_test(cases, an_integer_does_not_round_bound_text, 0, 2);
     tcase_add_test(cases, bound_text_beside_a_boolean_reaches_an_integer_column);
+    tcase_add_test(cases, a_bound_word_is_a_condition_as_its_literal_is);
+    tcase_add_loop_test(cases, a_word_is_a_condition_of_upsert_and_merge, 0, 2);
     tcase_add_test(cases, a_real_does_not_round_a_long_bound_number);
     tcase_add_test(cases, a_long_bound_number_sorts_among_reals);
     tcase_add_test(cases, a_long_bound_number_passes_whole_beside_an_integer);
