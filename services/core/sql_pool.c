@@ -42,18 +42,19 @@ static const char needs_write[] = "the token has the read role, which cannot wri
 static const char needs_admin[] = "this statement needs the admin role";
 static const char prepare_is_last[] = "PREPARE TRANSACTION must be the last statement of a request";
 
-/* A server grants no exceptions for a dump. It ignores the request, as the rows may need none. */
-static bool sets_loading_dump(const sdb_access *access)
+/* A shared connection grants no exceptions for a dump, but the dump's rows may need none. */
+static bool is_ignored_pragma(const struct sql_connection *connection, const sdb_access *access)
 {
-    return access->action == SDB_PRAGMA && access->what && access->detail &&
-           sdb__http_has_token("loading_dump", access->what);
+    return !connection->is_interactive && access->action == SDB_PRAGMA && access->what &&
+           access->detail && sdb__http_has_token("loading_dump", access->what);
 }
 
 static const char *check_pragma(struct sql_connection *connection, const sdb_access *access)
 {
     const char *name = access->what ? access->what : "";
 
-    if (sdb__http_has_token(listing_pragmas, name) || sets_loading_dump(access)) return NULL;
+    if (sdb__http_has_token(listing_pragmas, name) || is_ignored_pragma(connection, access))
+        return NULL;
     if (sdb__http_has_token("database_list", name))
         return connection->role < SDB_ROLE_ADMIN ? needs_admin : NULL;
     if (sdb__http_has_token("vacuum, wal_checkpoint", name)) {
@@ -63,9 +64,10 @@ static const char *check_pragma(struct sql_connection *connection, const sdb_acc
     if (sdb__http_has_token("dialect", name)) /* it changes the meaning of all clients' SQL */
         return access->detail && connection->role < SDB_ROLE_ADMIN ? needs_admin : NULL;
     /* An argument that is not a literal is reported as none, so a setting may still change. */
-    if (sdb__http_has_token("foreign_keys, defer_foreign_keys", name))
+    if (sdb__http_has_token("foreign_keys, defer_foreign_keys, loading_dump", name))
         connection->must_close = true;
-    if (connection->is_interactive && sdb__http_has_token("foreign_keys", name)) return NULL;
+    if (connection->is_interactive && sdb__http_has_token("foreign_keys, loading_dump", name))
+        return NULL;
     if (sdb__http_has_token(stored_pragmas, name))
         return access->detail && connection->role < SDB_ROLE_WRITE ? needs_write : NULL;
     if (sdb__http_has_token(readable_pragmas, name) && !access->detail) return NULL;
@@ -162,7 +164,9 @@ static sdb_verdict authorize(void *context, const sdb_access *access)
     if (connection->is_internal) return SDB_ALLOW;
     denial = check_action(connection, access);
     /* The client's PREPARE TRANSACTION takes effect in sdb__sql_end. */
-    if (!denial) return *connection->prepare || sets_loading_dump(access) ? SDB_IGNORE : SDB_ALLOW;
+    if (!denial)
+        return *connection->prepare || is_ignored_pragma(connection, access) ? SDB_IGNORE
+                                                                             : SDB_ALLOW;
     connection->denial = denial;
     return SDB_DENY;
 }

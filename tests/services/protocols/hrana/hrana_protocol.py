@@ -84,7 +84,12 @@ def transactions(server, connect):
     with fails("SQLITE_CONSTRAINT", "FOREIGN KEY"):
         other.execute(orphan)
     assert other.call("get_autocommit")["is_autocommit"] and s.rows(orphan) == [[9]]
-    s.script("BEGIN; DELETE FROM t").close()
+    load = "PRAGMA foreign_keys = off; PRAGMA loading_dump = {}; BEGIN; CREATE TABLE v(x VECTOR(2))"
+    s.script(load.format("on") + "; INSERT INTO v VALUES ('x'); ROLLBACK")
+    s.script(load.format("off"))
+    with fails("SQLITE_CONSTRAINT", "a vector must be"):
+        s.execute("INSERT INTO v VALUES ('x')")
+    s.script("ROLLBACK; BEGIN; DELETE FROM t").close()
     assert server.sql("SELECT * FROM t") == [[1, 2]]
     await_metric(server, "streams", 0)
 
