@@ -300,7 +300,7 @@ static sdb_status clear_way(struct writer *w, const struct trial *t, uint8_t own
     sdb_status status;
     bool skip;
 
-    TRY(sdb__dump_meets_key(w, index));
+    TRY(sdb__dump_meets_key(w, index, how));
     if (w->upserts && t->upsert) {
         *out_upsert = t->upsert;
         return SDB_END;

@@ -26,7 +26,26 @@ for column in 'AS (x / 2) UNIQUE ON CONFLICT REPLACE' \
     run "$sdb" :memory: "PRAGMA foreign_keys=OFF; $script"
     like "$status:$err" '0:*ON CONFLICT drops a row of "t"*' "$column: a dump of SQLite warns"
     run "$sdb" :memory: "$script"
-    is "$status:$err" 0: "$column: another transaction does not"
+    like "$status:$err" '0:*ON CONFLICT drops a row of "t"*' "$column: so does one of Python"
+    run "$sdb" :memory: "$(echo "$script" | sed 's/BEGIN;//; s/; COMMIT//')"
+    is "$status:$err" 0: "$column: a later transaction does not"
+done
+
+# Two spellings of one time, which only an old key tells apart.
+for key in "UNIQUE ON CONFLICT IGNORE) STRICT" \
+    "PRIMARY KEY ON CONFLICT REPLACE) STRICT, WITHOUT ROWID"; do
+    rm -rf ./*.sdb*
+    "$sdb" a.sdb "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE t(k TIMESTAMP $key;
+        INSERT INTO t VALUES('2020-01-01 10:00:00');
+        INSERT INTO t VALUES('2020-01-01 10:00:00.000'); COMMIT" .dump >times.sql 2>/dev/null
+    run "$sdb" same.sdb ".read times.sql" "SELECT count(*) FROM t"
+    is "$status:$out" 0:2 "$key: the dump loads whole"
+    sed 's/loading_dump=ON/loading_dump=OFF/' times.sql >checked.sql
+    run "$sdb" checked.sdb ".read checked.sql"
+    like "$status:$err" "1:*UNIQUE constraint failed: t.k*" "$key: it fails without the exceptions"
+    sed 's/ OR ABORT//' checked.sql >old.sql
+    run "$sdb" old.sdb ".read old.sql"
+    like "$status:$err" '0:*drops a row of "t"*TIMESTAMP*' "$key: an older dump then warns"
 done
 
 "$sdb" plain.sdb "CREATE TABLE t(x UNIQUE ON CONFLICT REPLACE); CREATE TABLE u(x, y AS (x));

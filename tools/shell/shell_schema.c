@@ -447,8 +447,8 @@ static int declare_dump(struct dumping *d, const char *name)
 }
 
 /*
- * A restore computes generated columns again. If their results then clash, the table's ON CONFLICT
- * clause must not drop a row, so its rows are written with OR ABORT.
+ * Rows can clash in a restore that computes generated columns differently, or grants no
+ * exceptions. The table's ON CONFLICT clause must not drop them, so they get OR ABORT.
  */
 static int dump_table_rows(struct dumping *d, const char *table, sdb_slice definition)
 {
@@ -459,7 +459,9 @@ static int dump_table_rows(struct dumping *d, const char *table, sdb_slice defin
     bytebuf_add(&text, definition.data, definition.size);
     bytebuf_add_text(&select, "SELECT 1 FROM pragma_table_xinfo(");
     bytebuf_add_quoted_text(&select, table, '\'');
-    bytebuf_add_text(&select, ", 'main') WHERE hidden > 1 AND instr(lower(");
+    bytebuf_add_text(&select, ", 'main') WHERE ");
+    if (!d->is_declared) bytebuf_add_text(&select, "hidden > 1 AND ");
+    bytebuf_add_text(&select, "instr(lower(");
     bytebuf_add_quoted_text(&select, bytebuf_text(&text), '\'');
     bytebuf_add_text(&select, "), 'conflict')");
     select.failed |= text.failed;

@@ -210,26 +210,39 @@ static sdb_status request_other_key(const struct writer *w, const struct index *
     return SDB_OK;
 }
 
-/* SQLite's dumps also have calls in their rows, so the form of the statement does not count. */
-void sdb__dump_warn_of_dropped_row(const struct writer *w)
+/*
+ * The dump mode does not count: a server's connections and Python's dumps have none. Neither does
+ * the form of the row, since SQLite's dumps have calls in theirs.
+ */
+static bool may_be_dumped_row(const struct writer *w)
 {
-    struct sdb_sql *sql = w->eval.run->sql;
-    char message[WARNING_BYTES];
+    const struct run *run = w->eval.run;
 
-    if (w->conflict != CONFLICT_DEFAULT || w->upserts || sql->trigger_depth ||
-        !sdb__dump_has_table(sql, w->table))
-        return;
-    (void)snprintf(message, sizeof message, "ON CONFLICT drops a row of \"%.100s\" because of a "
-                   "generated column; if this is a dump, the build that wrote it computed that "
-                   "column differently", w->table->name);
-    sdb_sql_warn(sql, message);
+    return w->conflict == CONFLICT_DEFAULT && !w->upserts && !run->param_count &&
+           !run->sql->trigger_depth && sdb__table_is_new(run->sql, w->table);
 }
 
-sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index)
+static void warn_of_dropped_row(const struct writer *w, const char *cause)
+{
+    char message[WARNING_BYTES];
+
+    (void)snprintf(message, sizeof message, "ON CONFLICT drops a row of \"%.100s\" because of %s; "
+                   "if this is a dump, its source had that row", w->table->name, cause);
+    sdb_sql_warn(w->eval.run->sql, message);
+}
+
+void sdb__dump_meets_generated_null(const struct writer *w)
+{
+    if (may_be_dumped_row(w)) warn_of_dropped_row(w, "a generated column");
+}
+
+sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index, enum conflict how)
 {
     TRY(request_other_key(w, index));
-    if (index && (index->conflict == CONFLICT_REPLACE || index->conflict == CONFLICT_IGNORE) &&
-        index_may_use_generated(index))
-        sdb__dump_warn_of_dropped_row(w);
+    if ((how != CONFLICT_REPLACE && how != CONFLICT_IGNORE) || !may_be_dumped_row(w)) return SDB_OK;
+    if (index && index_may_use_generated(index))
+        warn_of_dropped_row(w, "a generated column");
+    else if (sdb__key_has_current_time(w->table, index) && sdb__time_keys_may_be_old(w->table))
+        warn_of_dropped_row(w, "an equal TIMESTAMP");
     return SDB_OK;
 }

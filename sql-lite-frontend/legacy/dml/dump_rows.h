@@ -53,15 +53,16 @@ bool sdb__dump_excuses_check(const struct writer *w, const struct check *check);
 SDB_MUST_USE sdb_status sdb__dump_warn_of_key(struct writer *w, const struct index *index,
                                               int64_t number);
 /*
- * The table's own ON CONFLICT clause is about to drop a row because of a generated column. Warns if
- * the row may be part of a dump, since those of SQLite and of earlier releases lack OR ABORT.
+ * ON CONFLICT IGNORE is about to drop a row whose generated column is NULL. Warns if the row may be
+ * part of a dump, since those of SQLite and of earlier releases lack OR ABORT.
  */
-void sdb__dump_warn_of_dropped_row(const struct writer *w);
+void sdb__dump_meets_generated_null(const struct writer *w);
 /*
  * The row collides in an index, or in its own key if that is NULL. Fails with a request to restart
  * the statement (legacy/api/migrate.h) if another form of that key could hold it. Otherwise it
- * calls the function above where that applies.
+ * warns as above if the policy `how` drops a row whose key may have been distinct in the source.
  */
-SDB_MUST_USE sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index);
+SDB_MUST_USE sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index,
+                                            enum conflict how);
 
 #endif

@@ -29,12 +29,16 @@ void sdb__dump_declare(struct sdb_sql *sql, bool is_dump)
     sql->migration.dump.mode = is_dump ? DUMP_DECLARED : DUMP_NONE;
 }
 
-bool sdb__dump_has_table(const struct sdb_sql *sql, const struct table *table)
+bool sdb__table_is_new(const struct sdb_sql *sql, const struct table *table)
 {
-    if (!dump_is_loading(sql)) return false;
     for (const struct loose *created = sql->loose; created; created = created->next)
         if (created->keyspace == table->keyspace) return true;
     return false;
+}
+
+bool sdb__dump_has_table(const struct sdb_sql *sql, const struct table *table)
+{
+    return dump_is_loading(sql) && sdb__table_is_new(sql, table);
 }
 
 #define DUMP_WARNING "\" is loaded as part of a dump, although "

@@ -24,6 +24,8 @@ static inline bool dump_is_loading(const struct sdb_sql *sql)
     return sql->migration.dump.mode != DUMP_NONE && sql->is_explicit;
 }
 
+/* Whether the open transaction has created the table. */
+bool sdb__table_is_new(const struct sdb_sql *sql, const struct table *table);
 /* Whether a dump is loading, and its transaction has created the table. */
 bool sdb__dump_has_table(const struct sdb_sql *sql, const struct table *table);
 /* Warns that a table or view has been allowed `what`, which is refused outside a dump. */
