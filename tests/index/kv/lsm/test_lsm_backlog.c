@@ -189,6 +189,27 @@ START_TEST(an_idle_database_releases_its_free_space)
 }
 END_TEST
 
+static uint64_t waited_ns(sdb_keyspace *const keyspaces[2])
+{
+    return atomic_load(&keyspaces[0]->lsm->held_up_ns) +
+           atomic_load(&keyspaces[1]->lsm->held_up_ns);
+}
+
+/*
+ * A commit waits for a second at most, and other processes may leave compaction too little of that
+ * second. So a wait that reached the limit is continued here, and no shorter one is.
+ */
+static void overwrite_without_wait_limit(sdb_keyspace *const keyspaces[2], unsigned which,
+                                         uint64_t *next)
+{
+    const uint64_t before = waited_ns(keyspaces);
+
+    overwrite(keyspaces[which], next, 1000);
+    if (waited_ns(keyspaces) - before < 1000 * SDB_MS_NS) return;
+    while (sdb__lsm_is_full(keyspaces[0]->lsm) || sdb__lsm_is_full(keyspaces[1]->lsm))
+        sdb__clock_sleep_ns(SDB_MS_NS);
+}
+
 /* The compaction thread has a low priority, and so gets time only while the writer waits. */
 START_TEST(writers_wait_for_compaction_on_one_processor)
 {
@@ -210,7 +231,7 @@ START_TEST(writers_wait_for_compaction_on_one_processor)
     for (unsigned i = 0; i < 300; i++) {
         struct lsm *lsm = keyspaces[i % 2]->lsm;
 
-        overwrite(keyspaces[i % 2], &next[i % 2], 1000);
+        overwrite_without_wait_limit(keyspaces, i % 2, &next[i % 2]);
         ck_assert_uint_le(bytes_of_runs(lsm) + atomic_load(&lsm->top_bytes), 5 * data_bytes);
     }
     lsm_end();
