@@ -197,7 +197,8 @@ static uint64_t waited_ns(sdb_keyspace *const keyspaces[2])
 
 /*
  * A commit waits for a second at most, and other processes may leave compaction too little of that
- * second. So a wait that reached the limit is continued here, and no shorter one is.
+ * second. So a wait that reached the limit is continued here. Shorter waits are not extended, so
+ * the test still fails if commits do not wait.
  */
 static void overwrite_without_wait_limit(sdb_keyspace *const keyspaces[2], unsigned which,
                                          uint64_t *next)
