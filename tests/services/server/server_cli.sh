@@ -134,8 +134,6 @@ like "$status:$err" "1:*unsafe use of writefile*" "a served file's triggers cann
 is "$("$sdb" served.sdb "SELECT writefile('direct', 'abc')")" 3 "the operator's own SQL can"
 
 run "$build/tests/services/server/server_kill" "$sdb" kill.sdb "$(test_count 2 100)"
-# The server also warns of a callback that is slow only because the machine is busy.
-err=$(printf '%s\n' "$err" | sed '/a callback blocked the event loop/d')
 like "$status:$out$err" "0:*none lost" "a kill under load loses no acknowledged write"
 echo "# $out"
 run "$sdb" check kill.sdb

@@ -55,7 +55,8 @@ static pid_t start_server(const char *program, const char *file, bool syncs_alwa
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         (void)dup2(ends[1], STDOUT_FILENO);
         (void)execl(program, program, "serve", file, "--listen", "127.0.0.1:0", "--durability",
-                    syncs_always ? "always" : "everysec", "--set", "log.level=warn", (char *)NULL);
+                    syncs_always ? "always" : "everysec", "--set", "log.level=warn", "--set",
+                    "log.slow_callback=0", (char *)NULL);
         _exit(127);
     }
     (void)close(ends[1]);
