@@ -5,7 +5,7 @@
 # The public functions have no symbol version. The internal ones (sdb__*) that USERS call, which are
 # libsdb-server and the sdb program, are not part of the ABI. Their symbol version names the
 # release, so that the loader refuses a library from another one. The functions of the debug level,
-# of the platform, of warning lists, and for options, behaviors, priority, waits, readers and mapped
+# of the platform, of warning lists, and for options, settings, priority, waits, readers and mapped
 # reads are exported in the same way, for the tests and the SQLite drop-in.
 set -eu
 echo "SDB_PRIVATE_$1 {"
@@ -17,7 +17,7 @@ echo "SDB_PRIVATE_$1 {"
     $1 == "U" { wanted[$2] = 1 }
     $2 == "T" && $3 ~ /^sdb__(invariant|os)_/ { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__warnings_(collect|clear)$/ { wanted[$3] = 1 }
-    $2 == "T" && $3 ~ /^sdb__compatibility_(hides_warning|share)$/ { wanted[$3] = 1 }
+    $2 == "T" && $3 == "sdb__removed_setting_check" { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__(contention_request|priority_await_before_lock)$/ { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__(sql_(version|is_in_begin|run_begin)|stmt_(values|is_on_only_row))$/ {
         wanted[$3] = 1

@@ -83,12 +83,7 @@ typedef struct sdb_sql_options {
      */
     int (*reads_only)(void *context, const sdb_db *db);
     int asks_about_main; /* nonzero: `reads_only` is asked about the main database too */
-    /*
-     * The behaviors of earlier releases to keep: "0.3", "0.4.0", or a list of their names
-     * (docs/upgrading.md). Default: that of sdb_options; "0.4" keeps none. An unknown name is
-     * SDB_INVALID. The text need not outlive the call.
-     */
-    const char *compatibility;
+    const char *compatibility; /* reserved: leave it NULL */
 } sdb_sql_options;
 
 #ifdef __cplusplus
@@ -108,8 +103,6 @@ SDB_API SDB_MUST_USE sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *
                                              sdb_sql **out_sql);
 /* Rolls back any transaction. Free its statements and close its blobs first. NULL is allowed. */
 SDB_API void sdb_sql_close(sdb_sql *sql);
-/* Returns that option as static text: a release, such as "0.4.0", or "custom" for other sets. */
-SDB_API const char *sdb_sql_compatibility(const sdb_sql *sql);
 
 /*
  * Called for each row, with its statement, whose values are good until it returns. Not 0: no more

@@ -16,6 +16,7 @@
 #include "engine/base/memory_limit.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/text/removed_settings.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/cache_size.h"
 #include "index/kv/core/database.h"
@@ -35,7 +36,6 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
-#include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/legacy/schema/early_chunks.h"
 #include "sql-lite-frontend/schema/chunks.h"
@@ -197,9 +197,8 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     if (!sql->options.file_bytes) sql->options.file_bytes = UINT64_C(64) << 30;
     if (!sql->options.morsel_rows) sql->options.morsel_rows = WORK_MORSEL;
     if (!sql->options.plan_bytes) sql->options.plan_bytes = PLAN_BYTES;
-    if (!sql->options.compatibility) sql->options.compatibility = db->compatibility;
-    status = sql->options.compatibility ? sdb__compatibility_set(sql, sql->options.compatibility)
-                                        : SDB_OK;
+    status = sql->options.compatibility
+                 ? sdb__removed_setting_check("compatibility", sql->options.compatibility) : SDB_OK;
     sql->options.compatibility = NULL; /* the caller owns the text */
     if (status == SDB_OK) status = sdb__databases_begin(sql, db);
     if (status != SDB_OK) {

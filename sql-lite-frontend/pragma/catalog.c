@@ -7,7 +7,6 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/own.h"
@@ -442,13 +441,6 @@ static void list_names(struct listing *list, const char *(*name)(int64_t number)
     for (int64_t i = 0; name(i); i++) add(list, (const struct value[]){text(name(i))});
 }
 
-static void list_behaviors(struct listing *list, const struct sdb_sql *sql)
-{
-    for (enum legacy_behavior i = 0; i < LEGACY_BEHAVIOR_COUNT; i++)
-        add(list, (const struct value[]){text(sdb__legacy_name(i)), text(sdb__legacy_releases(i)),
-                                         value_int(legacy(sql, i))});
-}
-
 /* ---- answers ------------------------------------------------------------------------------ */
 
 const char *sdb__catalog_argument(const struct statement *pragma)
@@ -491,8 +483,7 @@ struct select *sdb__catalog_text(struct parse *p, const char *name, const char *
 /* Those that list what there is; each is a function in FROM, too. */
 enum list_kind { LIST_TABLE, LIST_TABLE_WHOLE, LIST_INDEXES, LIST_INDEX, LIST_INDEX_WHOLE,
                  LIST_REFERENCES, LIST_TABLES, LIST_DATABASES, LIST_FUNCTIONS, LIST_COLLATIONS,
-                 LIST_MODULES, LIST_PRAGMAS, LIST_TRAITS, LIST_ENGINES, LIST_BEHAVIORS,
-                 LIST_KINDS };
+                 LIST_MODULES, LIST_PRAGMAS, LIST_TRAITS, LIST_ENGINES, LIST_KINDS };
 
 static const char *const columns[] = {"cid", "name", "type", "notnull", "dflt_value", "pk",
                                       "hidden"};
@@ -507,7 +498,6 @@ static const char *const functions[] = {"name", "builtin", "type", "enc", "narg"
 static const char *const collations[] = {"seq", "name"};
 static const char *const named[] = {"name"};
 static const char *const traits[] = {"compile_options"};
-static const char *const behaviors[] = {"name", "releases", "enabled"};
 
 static sdb_status list_rows(struct run *run, struct rowset *rows, const struct value *const *args,
                             unsigned count, int kind);
@@ -532,8 +522,6 @@ static const struct row_function lists[LIST_KINDS] = {
     [LIST_MODULES] = {"pragma_module_list", 0, 0, named, 1, list_rows, LIST_MODULES, NULL},
     [LIST_PRAGMAS] = {"pragma_pragma_list", 0, 0, named, 1, list_rows, LIST_PRAGMAS, NULL},
     [LIST_TRAITS] = {"pragma_compile_options", 0, 0, traits, 1, list_rows, LIST_TRAITS, NULL},
-    [LIST_BEHAVIORS] = {"pragma_legacy_behaviors", 0, 0, behaviors, 3, list_rows,
-                        LIST_BEHAVIORS, NULL},
 };
 
 const struct row_function *sdb__catalog_function(const char *name)
@@ -612,7 +600,6 @@ static struct listing make_list(struct parse *p, const struct schema *schema, in
     case LIST_MODULES: list_modules(&list, schema); break;
     case LIST_PRAGMAS: list_names(&list, sdb__pragma_name); break;
     case LIST_TRAITS: list_names(&list, sdb_sql_trait); break;
-    case LIST_BEHAVIORS: list_behaviors(&list, schema->sql); break;
     default: list_tables(&list, schema, database, name);
     }
     return list;

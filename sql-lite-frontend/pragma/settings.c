@@ -9,6 +9,7 @@
  *   a warning (safety_settings.c).
  * Not here: the rows of those that list or check something (catalog.c).
  */
+#include <inttypes.h>
 #include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -19,12 +20,12 @@
 #include "engine/base/memory_limit.h"
 #include "engine/base/invariant.h"
 #include "engine/base/status.h"
+#include "engine/text/removed_settings.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/pragma/catalog.h"
-#include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "sql-lite-frontend/pragma/handlers.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -91,25 +92,6 @@ static sdb_status set_loading_dump(struct sdb_sql *sql, const struct statement *
 {
     sdb__dump_declare(sql, is_on(pragma->expr));
     return SDB_OK;
-}
-
-static struct value tell_compatibility(const struct asking *a)
-{
-    const char *name = sdb_sql_compatibility(a->sql);
-
-    return value_text(name, strlen(name));
-}
-
-/* Without quotes, the release is a real literal. */
-static sdb_status set_compatibility(struct sdb_sql *sql, const struct statement *pragma)
-{
-    const struct expr *x = pragma->expr;
-    char text[NUMERAL_MOST + 1];
-
-    if (x->kind != EXPR_VALUE || x->value.type != VALUE_REAL)
-        return sdb__compatibility_set(sql, word_of(x));
-    text[sdb__numeral_write(text, x->value.r)] = 0;
-    return sdb__compatibility_set(sql, text);
 }
 
 static struct value tell_write_order(const struct asking *a)
@@ -483,7 +465,6 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(case_sensitive_like, PLANS, .set = set_switch, .number = AT(pragmas.exact_like))             \
     X(checkpoint_fullfsync, 0, FIXED(0))                                                           \
     X(collation_list, LISTS, .tell = NULL)                                                         \
-    X(compatibility, WHEN_RUN, .tell = tell_compatibility, .set = set_compatibility)               \
     X(compile_options, LISTS, .tell = NULL)                                                        \
     X(count_changes, PLANS, SWITCH(pragmas.count_changes))                                         \
     X(data_version, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_data_version)                   \
@@ -497,7 +478,6 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(foreign_key_list, LISTS, .tell = NULL)                                                       \
     X(foreign_keys, PLANS, .tell = tell_switch, .set = set_foreign_keys,                           \
       .number = AT(pragmas.references))                                                            \
-    X(forget_deleted, 0, SWITCH(pragmas.forgets_deleted))                                          \
     X(fp_digits, 0, .tell = tell_digits, .set = set_digits)                                        \
     X(freelist_count, OF_DATABASE, FIGURE(FREE_PAGES))                                             \
     X(full_column_names, 0, FIXED(0))                                                              \
@@ -513,7 +493,6 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(journal_mode, ANSWERS, WORD("wal"))                                                          \
     X(journal_size_limit, OF_DATABASE | ANSWERS, FIGURE(LOG_BYTES), .set = set_maximum)            \
     X(legacy_alter_table, 0, SWITCH(renames_alone))                                                \
-    X(legacy_behaviors, LISTS, .tell = NULL)                                                       \
     X(loading_dump, WHEN_RUN, .tell = tell_loading_dump, .set = set_loading_dump)                  \
     X(locking_mode, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_locking, .set = set_locking)    \
     X(max_page_count, OF_DATABASE | ANSWERS, .tell = tell_quota, .set = set_quota)                 \
@@ -530,7 +509,6 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(restore_keyspace, WRITES, .set = set_restored)                                               \
     X(restore_part, WRITES, .set = set_restored)                                                   \
     X(reverse_unordered_selects, 0, FIXED(0))                                                      \
-    X(row_order, 0, .tell = sdb__tell_row_order, .set = sdb__set_row_order)                        \
     X(schema_version, OF_DATABASE, .tell = tell_schema_version)                                    \
     X(secure_delete, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_secure_delete,                 \
       .set = set_secure_delete)                                                                    \
@@ -585,11 +563,24 @@ const char *sdb__pragma_name(int64_t number)
     return number < PRAGMA_COUNT ? entries[number].name : NULL;
 }
 
+static sdb_status refuse_removed(const struct statement *pragma)
+{
+    const struct expr *x = pragma->expr;
+    char number[NUMERAL_MOST + 1];
+
+    if (!x || x->kind != EXPR_VALUE || !value_is_number(&x->value))
+        return sdb__removed_setting_check(pragma->name, x ? word_of(x) : NULL);
+    if (x->value.type == VALUE_REAL) number[sdb__numeral_write(number, x->value.r)] = 0;
+    else (void)snprintf(number, sizeof number, "%" PRId64, x->value.i);
+    return sdb__removed_setting_check(pragma->name, number);
+}
+
 sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
 {
     const struct pragma *which = find_pragma(pragma->name);
 
     if (!which) TRY(sdb__refuse_key_pragma(pragma));
+    if (!which) TRY(refuse_removed(pragma));
     if (sdb__name_compare(pragma->name, "shrink_memory") == 0) sdb__session_release_memory(sql);
     if (!which || !which->set || (!pragma->expr && which->set != checkpoint)) return SDB_OK;
     const sdb_status status = which->set(sql, pragma);

@@ -19,6 +19,7 @@
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
+#include "sql-lite-frontend/resolve/unknown_function.h"
 
 struct open_view {
     const struct open_view *outer;
@@ -250,6 +251,7 @@ static void resolve_unknown_table(struct resolver *r, struct source *source, str
         return;
     }
     if (!r->only || place == r->only - 1) sdb__watch_miss(r); /* else it may be attached */
+    sdb__refuse_removed_pragma_table(r->p, source);
     sdb__parse_fail(r->p, SDB_INVALID, source->at, "no such table: %s%s%s%s",
                     source->schema ? source->schema : "", source->schema ? "." : "", source->name,
                     source->schema && sdb__name_compare(source->schema, "information_schema") == 0

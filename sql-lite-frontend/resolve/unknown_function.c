@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
+#include "engine/text/removed_settings.h"
 #include "engine/text/spelling.h"
 #include "sql-lite-frontend/exec/builtin.h"
 
@@ -150,10 +151,20 @@ void sdb__fail_unknown_function(struct resolver *r, const struct expr *call, boo
                     call->name, function_hint(call->name, similar, hint));
 }
 
+void sdb__refuse_removed_pragma_table(struct parse *p, const struct source *source)
+{
+    const size_t prefix = strlen("pragma_");
+
+    if (p->status == SDB_OK && ascii_ncasecmp(source->name, "pragma_", prefix) == 0 &&
+        sdb__removed_setting_check(source->name + prefix, NULL) != SDB_OK)
+        sdb__parse_fail(p, SDB_INVALID, source->at, "%s", sdb_errmsg());
+}
+
 void sdb__fail_unknown_table_function(struct parse *p, const struct source *source)
 {
     char hint[FUNCTION_HINT_MAX];
 
+    sdb__refuse_removed_pragma_table(p, source);
     sdb__parse_fail(p, SDB_INVALID, source->at,
                     "no such table: %s; no table-valued function has this name%s", source->name,
                     function_hint(source->name, NULL, hint));

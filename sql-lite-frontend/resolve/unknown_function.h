@@ -9,5 +9,7 @@
 void sdb__fail_unknown_function(struct resolver *r, const struct expr *call, bool name_exists);
 /* The same for a call in FROM. */
 void sdb__fail_unknown_table_function(struct parse *p, const struct source *source);
+/* Fails if an unknown table is pragma_NAME, where NAME is a removed setting. */
+void sdb__refuse_removed_pragma_table(struct parse *p, const struct source *source);
 
 #endif

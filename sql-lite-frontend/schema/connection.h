@@ -155,7 +155,6 @@ struct sql_pragmas {
     bool ignores_checks;            /* ignore_check_constraints */
     bool bears_mistakes;            /* writable_schema: ALTER skips invalid definitions */
     bool recursive_triggers, query_only, count_changes;
-    bool forgets_deleted;           /* forget_deleted */
 };
 
 struct sdb_sql {
@@ -336,7 +335,7 @@ static inline sdb_status session_descend(struct sdb_sql *sql)
  */
 static inline unsigned sdb__session_writing(const struct sdb_sql *sql)
 {
-    return SDB_TXN_WRITE | (sql->pragmas.forgets_deleted ? SDB_TXN_FORGET_DELETED : 0u) |
+    return SDB_TXN_WRITE |
            (sql->pragmas.references || sql->serializable ? SDB_TXN_SERIALIZABLE : 0u);
 }
 

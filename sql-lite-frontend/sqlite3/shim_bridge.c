@@ -7,7 +7,6 @@
 
 #include "index/kv/core/above.h"
 #include "index/kv/core/priority.h"
-#include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/shim_reader.h"
 
@@ -53,7 +52,6 @@ void shim_warn(void *db, const char *message)
 {
     struct warning_list *warnings = bridge_warnings(db);
 
-    if (sdb__compatibility_hides_warning(((sqlite3 *)db)->sql, message)) return;
     sqlite3_log(SQLITE_WARNING, "%s", message);
     if (!has_binding) return;
     warnings->allocator = &sdb__mem_default;

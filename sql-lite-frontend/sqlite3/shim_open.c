@@ -17,7 +17,6 @@
 #include <sdb/replace.h>
 #include <sdb/share.h>
 
-#include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "sql-lite-frontend/sqlite3/bridge.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "engine/base/mutant.h"
@@ -331,7 +330,6 @@ static sdb_status attach(void *context, const char *path, sdb_db **out_db)
     a->next = db->attached;
     db->attached = a;
     if (!a->readonly) shim_txn_join(db, &a->hold, a->database);
-    sdb__compatibility_share(db->sql, a->database->db);
     *out_db = a->database->db;
     return SDB_OK;
 }
@@ -453,7 +451,6 @@ int shim_connect(sqlite3 *db, struct database *database)
     db->database = database;
     shim_txn_join(db, &db->own, database);
     if (shim_note(db, sdb_sql_open(database->db, &options, &db->sql)) != SQLITE_OK) return db->code;
-    sdb__compatibility_share(db->sql, database->db);
     sdb_sql_use_locks(db->sql);
     (void)sdb_sql_feature(db->sql, SDB_FEATURE_STANDARD_ORDER, MUTANT(drop_in_standard_order));
     sdb_sql_on_warning(db->sql, shim_warn, db);
@@ -591,7 +588,6 @@ static int replace_main(sqlite3 *db, struct database *d)
     const int code = shim_note(db, sdb_sql_replace(db->sql, "main", d->db));
 
     if (code != SQLITE_OK) return code;
-    sdb__compatibility_share(db->sql, d->db);
     shim_readers_switch(db, d);
     shim_txn_leave(db, &db->own);
     shim_leave_database(db->database);
@@ -611,7 +607,6 @@ static int replace_attached(sqlite3 *db, const char *schema, struct database *d)
     db->attached = a;
     code = shim_note(db, a->filename ? sdb_sql_replace(db->sql, schema, d->db) : SDB_NOMEM);
     if (code == SQLITE_OK) {
-        sdb__compatibility_share(db->sql, d->db);
         if (!a->readonly) shim_txn_join(db, &a->hold, d);
         return code;
     }

@@ -14,6 +14,7 @@
 
 #include "engine/io/io_choice.h"
 #include "engine/platform/os.h"
+#include "engine/text/removed_settings.h"
 #include "engine/text/uri_key.h"
 #include "index/kv/core/above.h"
 
@@ -84,6 +85,8 @@ static int read_uri(sqlite3 *db, const char *at, struct place *place, int *flags
     place->name = shim_uri_read(at);
     if (!place->name) return shim_note(db, SDB_NOMEM);
     for (at = shim_behind(place->name); *at && !code; at = shim_behind(shim_behind(at))) {
+        if (sdb__removed_setting_check(at, shim_behind(at)) != SDB_OK)
+            return shim_fail(db, SQLITE_ERROR, sdb_errmsg());
         if (strcmp(at, "mode") == 0) code = take_mode(db, shim_behind(at), flags);
         if (strcmp(at, "cache") == 0) code = take_cache(db, shim_behind(at), flags);
         if (strcmp(at, "sdb_backend") == 0)

@@ -239,25 +239,59 @@ START_TEST(without_memory_they_fail)
 }
 END_TEST
 
-START_TEST(compatibility_is_set_for_one_connection)
+static void assert_removed(sdb_status status, const char *name)
+{
+    char expected[100];
+
+    (void)snprintf(expected, sizeof expected, "the setting %s has been removed", name);
+    ck_assert_int_eq(status, SDB_INVALID);
+    ck_assert_msg(strstr(sdb_errmsg(), expected) && strstr(sdb_errmsg(), "CHANGELOG.md"), "%s",
+                  sdb_errmsg());
+}
+
+static const char *const removed_uses[][2] = {
+    {"compatibility", "PRAGMA compatibility"},
+    {"compatibility", "PRAGMA compatibility = 0.3"},
+    {"compatibility", "PRAGMA compatibility = 4"},
+    {"compatibility", "PRAGMA compatibility = '0.4.0'"},
+    {"compatibility", "PRAGMA main.Compatibility('integer_division')"},
+    {"compatibility", "SELECT * FROM pragma_compatibility"},
+    {"legacy_behaviors", "PRAGMA legacy_behaviors"},
+    {"legacy_behaviors", "SELECT name FROM pragma_legacy_behaviors WHERE enabled"},
+    {"legacy_behaviors", "SELECT name FROM main.pragma_legacy_behaviors()"},
+    {"row_order", "PRAGMA row_order"},
+    {"row_order", "PRAGMA temp.row_order = stable"},
+    {"forget_deleted", "PRAGMA forget_deleted = OFF"},
+    {"forget_deleted", "PRAGMA main.forget_deleted = 0"},
+    {"forget_deleted", "PRAGMA forget_deleted = FALSE"}};
+
+START_TEST(a_removed_pragma_is_refused)
+{
+    assert_removed(sdb_sql_exec(sql, removed_uses[_i][1], NULL, NULL), removed_uses[_i][0]);
+}
+END_TEST
+
+START_TEST(a_removed_pragma_may_ask_for_the_only_behavior)
+{
+    GIVES("PRAGMA compatibility = 0.4; PRAGMA compatibility = '0.4'; PRAGMA row_order = ANY;"
+          "PRAGMA forget_deleted = ON; PRAGMA forget_deleted = 1; PRAGMA forget_deleted = TRUE;"
+          "SELECT count(*) FROM pragma_pragma_list WHERE name IN ('compatibility', 'row_order', "
+          "'forget_deleted', 'legacy_behaviors')", "0");
+    GIVES("CREATE TABLE pragma_row_order(a); SELECT count(*) FROM pragma_row_order", "0");
+}
+END_TEST
+
+START_TEST(the_reserved_option_is_refused)
 {
     sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
-    sdb_sql *other;
+    sdb_sql *other = NULL;
 
-    options.compatibility = "0.2";
-    ck_assert_int_eq(sdb_sql_open(db, &options, &other), SDB_INVALID);
     options.compatibility = "0.3";
+    assert_removed(sdb_sql_open(db, &options, &other), "compatibility");
+    ck_assert_ptr_null(other);
+    options.compatibility = "0.4";
     OK(sdb_sql_open(db, &options, &other));
-    ck_assert_str_eq(sql_rows(other, "PRAGMA compatibility"), "0.3");
     sdb_sql_close(other);
-    GIVES("PRAGMA compatibility", "0.4");
-    DO("PRAGMA compatibility = 0.3");
-    GIVES("PRAGMA compatibility", "0.3");
-    ck_assert_int_eq(sdb_sql_exec(sql, "PRAGMA compatibility = '3'", NULL, NULL), SDB_INVALID);
-    ck_assert_int_eq(sdb_sql_exec(sql, "PRAGMA compatibility = 3", NULL, NULL), SDB_INVALID);
-    ck_assert_str_eq(sdb_sql_compatibility(sql), "0.3");
-    DO("PRAGMA compatibility = '0.4'");
-    GIVES("SELECT * FROM pragma_compatibility", "0.4");
 }
 END_TEST
 
@@ -389,7 +423,10 @@ int main(void)
     tcase_add_test(cases, compile_options_have_the_limits_that_hold);
     tcase_add_test(cases, tables_are_described_as_sqlite_does);
     tcase_add_test(cases, checks_are_tables_too);
-    tcase_add_test(cases, compatibility_is_set_for_one_connection);
+    tcase_add_loop_test(cases, a_removed_pragma_is_refused, 0,
+                        sizeof removed_uses / sizeof *removed_uses);
+    tcase_add_test(cases, a_removed_pragma_may_ask_for_the_only_behavior);
+    tcase_add_test(cases, the_reserved_option_is_refused);
     tcase_add_test(cases, without_memory_they_fail);
     tcase_add_test(cases, a_noop_checkpoint_leaves_the_log);
     tcase_add_test(cases, reindex_expressions_repairs_an_expression_index);
