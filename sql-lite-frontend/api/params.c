@@ -9,7 +9,6 @@
 
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/stmt_checks.h"
@@ -59,8 +58,6 @@ void sdb__params_begin_plan(struct sdb_stmt *stmt)
             .owner = stmt->param_types[i].owner,
             .value = &stmt->run.params[i],
             .is_unbound = !stmt->param_types[i].value,
-            .is_plain = legacy(stmt->sql, LEGACY_PLAIN_PARAMETERS),
-            .drops_zone = legacy(stmt->sql, LEGACY_UTC_TEXT_TIMES),
             .planned.nested = stmt->param_types[i].bound.nested};
     stmt->parse.param_types = stmt->language ? NULL : stmt->param_types;
 }

@@ -11,7 +11,6 @@
  *
  * Invariant: a statement is retried at most once, and only if it has returned and written no row.
  */
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 
 bool sdb__stmt_should_retry(struct sdb_stmt *s, sdb_status status, uint64_t effects)
@@ -25,7 +24,7 @@ bool sdb__stmt_should_retry(struct sdb_stmt *s, sdb_status status, uint64_t effe
     assert(!planner->retry.is_second_plan);
     if (planner->retry.reads_pipe) return false;
     if (!s->is_planned || s->language) return false;
-    if (effects != s->sql->effects && !legacy(s->sql, LEGACY_REPEATED_CALLS)) return false;
+    if (effects != s->sql->effects) return false;
     s->avoids_vectors = true;
     s->checked_version = 0;
     return true;

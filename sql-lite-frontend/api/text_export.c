@@ -16,7 +16,6 @@
 #include "engine/base/status.h"
 #include "engine/formats/tabular/column_type.h"
 #include "engine/formats/xlsx/xlsx_writer.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/text/embedding.h"
 #include "engine/text/formula_guard.h"
 #include "engine/text/json.h"
@@ -468,7 +467,6 @@ static sdb_status report_lost_types(struct export_run *e)
     struct text_writer text = {.arena = &e->arena};
     unsigned lost = 0, listed = 0;
 
-    if (legacy(e->stmt->sql, LEGACY_FEWER_WARNINGS)) return SDB_OK;
     write_text(&text, "the file does not keep the type of ");
     for (struct export_column *c = e->columns; c < e->columns + e->count; c++) {
         const sdb_status status = sdb__exported_type_check(&c->exported, e->medium, &e->arena);

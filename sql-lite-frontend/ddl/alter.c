@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_features.h"
@@ -500,8 +499,7 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     TRY(status);
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
     TRY(sdb__column_types_declare(&own, &text, table->column_count, count,
-                                  stmt->parse.is_standard &&
-                                      !legacy(stmt->sql, LEGACY_ALTER_TABLE_RULES)));
+                                  stmt->parse.is_standard));
     if (varies || (table->is_standard && sdb__column_is_numbered(column)))
         return sdb__rebuild_table(stmt, table, text, NULL);
     TRY(sdb__table_define(&own, own.statement->definition, &made)); /* will the schema take it? */

@@ -14,7 +14,6 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/rebuild.h"
@@ -466,9 +465,7 @@ static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, c
     TRY(sdb__text_keep(&t, &stmt->arena, &text));
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &p, &size));
     TRY(sdb__column_types_declare(&p, &text, (unsigned)conversion.column,
-                                  (unsigned)conversion.column + 1,
-                                  added.is_standard &&
-                                      !legacy(stmt->sql, LEGACY_ALTER_TABLE_RULES)));
+                                  (unsigned)conversion.column + 1, added.is_standard));
     return sdb__rebuild_table(stmt, table, text, &conversion);
 }
 

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/text/embedding.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/format_level.h"
@@ -65,14 +64,11 @@ static bool is_declared_vector(const struct fact *column)
 }
 
 /* A standard column converts its values, so it gets a type only if all of them have that. */
-static void add_standard_type(const struct sdb_sql *sql, struct sql_text *text,
-                              const struct fact *column)
+static void add_standard_type(struct sql_text *text, const struct fact *column)
 {
-    if (is_declared_vector(column) && !legacy(sql, LEGACY_CTAS_VECTOR_BLOB)) {
+    if (is_declared_vector(column)) {
         sdb__text_add(text, " ");
         sdb__text_add(text, column->type);
-    } else if (strict_is_undecided(column->strict) && legacy(sql, LEGACY_EMPTY_COLUMNS_AS_TEXT)) {
-        sdb__text_add(text, " TEXT");
     } else if (strict_has_note(column->strict)) {
         sdb__text_add(text, " ");
         sdb__note_write(text, column->strict);
@@ -84,21 +80,6 @@ static void add_standard_type(const struct sdb_sql *sql, struct sql_text *text,
         if (strict_is_weak(typed.strict)) typed.strict.places = 0;
         add_derived_type(text, &typed, true, true);
     }
-}
-
-/*
- * The statement declares no types, so the derived ones should not refuse later rows. They do, as in
- * release 0.3.0, while a reader of the database lacks the option.
- */
-static sdb_status choose_typed_options(const struct sdb_sql *sql, sdb_txn *txn,
-                                       const char **out_options)
-{
-    bool is_granted = false;
-
-    if (!legacy(sql, LEGACY_CTAS_CHECKED))
-        TRY(sdb__txn_try_feature(txn, FEATURE_UNCHECKED_TABLES, &is_granted));
-    *out_options = is_granted ? " TYPED, UNCHECKED" : " TYPED";
-    return SDB_OK;
 }
 
 static bool has_inferred_column(const struct select *s)
@@ -127,7 +108,11 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_txn *txn, const char *
                                        &(struct strict){0}));
     for (unsigned i = 0; i < s->column_count; i++) length += length_of(s->columns[i].name) + 5;
     for (unsigned i = 0; i < s->column_count; i++) is_typed |= strict_is_own(s->columns[i].strict);
-    if (is_typed && !definition->is_standard) TRY(choose_typed_options(stmt->sql, txn, &options));
+    if (is_typed && !definition->is_standard) {
+        /* The statement declares no types, so the derived ones should not refuse later rows. */
+        TRY(sdb__txn_need_feature(txn, FEATURE_UNCHECKED_TABLES));
+        options = " TYPED, UNCHECKED";
+    }
     fits = length < 50;
     sdb__text_add(&text, "CREATE TABLE ");
     sdb__text_add(&text, dialect_comment(definition->is_standard));
@@ -136,7 +121,7 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, sdb_txn *txn, const char *
     for (unsigned i = 0; i < s->column_count; i++) {
         sdb__text_add(&text, fits ? i ? "," : "" : i ? ",\n  " : "\n  ");
         sdb__text_word(&text, s->columns[i].name);
-        if (definition->is_standard) add_standard_type(stmt->sql, &text, &s->columns[i]);
+        if (definition->is_standard) add_standard_type(&text, &s->columns[i]);
         else add_derived_type(&text, &s->columns[i], is_typed, false);
     }
     sdb__text_add(&text, fits ? ")" : "\n)");

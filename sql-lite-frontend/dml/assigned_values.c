@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
@@ -27,7 +26,6 @@ static void warn_of_column(const struct call *call, const struct value *const *a
 {
     char message[300];
 
-    if (legacy(call->run->sql, LEGACY_FEWER_WARNINGS)) return;
     (void)snprintf(message, sizeof message, "column %.*s.%.*s %s",
                    (int)(args[1]->size < 60 ? args[1]->size : 60), (const char *)args[1]->data,
                    (int)(args[2]->size < 60 ? args[2]->size : 60), (const char *)args[2]->data,

@@ -252,7 +252,7 @@ static APART sdb_status del_drifting_entry(struct writer *w, const struct index 
     }
     if (!alone) TRY(sdb__buffer_append(w->eval.run->allocator, &w->entry, key.data, key.size));
     if (!(drift & DRIFT_KEYS)) return sdb__drift_delete_entry(w, index, key, 0);
-    /* An index that only lacks its locators is shared with an earlier release. */
+    /* An index that may have locators gets here only while it has an old time key. */
     return sdb__drift_delete_entry(
         w, index, key, has || !index_may_have_locators(index) ? UINT64_MAX : SEARCH_NEARBY);
 }

@@ -16,7 +16,6 @@
 
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_features.h"
@@ -283,18 +282,16 @@ static sdb_status has_marker(const struct writer *w, const struct index *index, 
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
-/* Adds missing locators, unless an earlier release must still be able to write the index. */
+/* Adds the locators if the index needs them and has none. */
 static sdb_status ensure_locators(struct writer *w, const struct index *index, unsigned drift,
                                   bool *out_has)
 {
     struct buffer both = {0};
 
     TRY(has_marker(w, index, out_has));
-    if (*out_has || drift != DRIFT_BOTH || index_has_old_time_key(index) ||
-        legacy(w->eval.run->sql, LEGACY_UNRECORDED_RESULTS))
-        return SDB_OK;
-    TRY(sdb__txn_try_feature(writer_txn(w), FEATURE_SQL_RECORDED_RESULTS, out_has));
-    if (!*out_has) return SDB_OK;
+    if (*out_has || drift != DRIFT_BOTH || index_has_old_time_key(index)) return SDB_OK;
+    TRY(sdb__txn_need_feature(writer_txn(w), FEATURE_SQL_RECORDED_RESULTS));
+    *out_has = true;
     TRY(sdb__txn_claim(writer_txn(w), w->table->keyspace));
     const sdb_status status = for_each_entry(w, index, add_locator, &both);
 

@@ -46,7 +46,6 @@ sdb_status sdb__matview_encode_input(sdb_stmt *host, const struct matview_query 
 
     if (*query->layout.shape != MATVIEW_SNAPSHOT) host->run.exact_like = false;
     host->planner.next_source = query->next_source;
-    host->planner.fills_view = true;
     rows = sdb__plan_select(&host->planner, query->input, NULL, result.number);
     if (rows) rows = sdb__plan_real_affinity(&host->planner, &result, rows);
     TRY(host->parse.status);
@@ -152,11 +151,12 @@ static sdb_status fill_maintained(sdb_stmt *host, const struct matview_query *qu
     struct matview_inputs inputs = {store->allocator, query, store->txn, .keyspace = keyspace};
     struct matview_encoder encoder = {.take = sdb__matview_writer_add, .context = store,
                                       .inputs = &inputs};
-    bool records = false;
     sdb_status status;
 
-    if (query->drift) TRY(sdb__matview_begin_recording(host->sql, store->txn, keyspace, &records));
-    if (records) encoder.record_input = sdb__matview_inputs_add;
+    if (query->drift) {
+        TRY(sdb__matview_begin_recording(store->txn, keyspace));
+        encoder.record_input = sdb__matview_inputs_add;
+    }
     status = sdb__matview_encode_input(host, query, encoder);
     sdb__matview_inputs_done(&inputs);
     return status;

@@ -365,7 +365,7 @@ static sdb_status prepare_records(struct writer *w, struct followed_view *v, boo
     *out_is_refilled = false;
     if (!v->query.drift && !v->indexer->may_drift) return SDB_OK;
     TRY(find_records(w, v, &lacks_records));
-    if (!lacks_records || v->cannot_record || !sdb__matview_may_record(sql, v->view)) return SDB_OK;
+    if (!lacks_records || v->cannot_record) return SDB_OK;
     if (sdb__migrate_may_request(sql))
         return sdb__migrate_request(sql, TABLE_MIGRATES, v->view, NULL);
     const sdb_status status =

@@ -352,12 +352,10 @@ static sdb_status index_rows(struct matview_indexer *x, const struct index_plan 
 {
     static const uint8_t tag = MATVIEW_GROUP;
     const struct index *index = plan->key->index;
-    bool records = false;
+    const bool records = !checksum && plan->may_drift;
     sdb_status status;
 
-    if (!checksum && plan->may_drift)
-        TRY(sdb__matview_begin_recording(x->eval.run->sql, indexer_txn(x), index->keyspace,
-                                         &records));
+    if (records) TRY(sdb__matview_begin_recording(indexer_txn(x), index->keyspace));
     TRY(start_rows(x, (sdb_slice){&tag, 1}, position));
     while ((status = sdb__matview_rows_next(&x->rows)) == SDB_OK) {
         struct matview_entry entry;

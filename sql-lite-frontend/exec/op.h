@@ -238,7 +238,6 @@ struct planner {
     struct retry retry;
     bool is_in_step;      /* what is planned runs in each step of a recursion */
     bool runs_often;      /* without `runs`: probably more than RUNS_FEW times */
-    bool fills_view;      /* it plans the query of a materialized view, whose rows are stored */
     bool uses_counters;   /* one of the next, or an action, may use AUTOINCREMENT */
     struct changer *changers; /* of the statement and its triggers, the last one first */
 };

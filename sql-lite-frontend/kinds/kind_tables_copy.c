@@ -75,14 +75,13 @@ static sdb_status check_stored_form(const sdb_sql *to, const struct table *table
     return SDB_OK;
 }
 
-static sdb_status check_copyable(const struct tables_copy *c, uint32_t features)
+static sdb_status check_copyable(const struct tables_copy *c)
 {
     const struct kind_scope *source = &c->source.scope;
     const struct schema *schema = source->sql->schema;
     const struct made_list *entries = &schema->made[source->database];
 
-    if (c->to->has_quota || (features && !sdb__db_may_use_feature(c->db, features)))
-        return SDB_END;
+    if (c->to->has_quota) return SDB_END;
     for (size_t i = 0; i < entries->count; i++) {
         const struct made *made = &entries->items[i];
 
@@ -267,7 +266,7 @@ static sdb_status copy_stored_tables(struct tables_copy *c)
     TRY(sdb__session_look(source->sql));
     TRY(sdb__schema_parse(source->sql->schema, NULL));
     TRY(sdb__db_content_features(source->db, &features));
-    TRY(check_copyable(c, features));
+    TRY(check_copyable(c));
     TRY(sdb__session_look(c->to));
     TRY(sdb__schema_parse(c->to->schema, NULL)); /* sdb__session_settle needs it whole */
     sdb__keyspace_copy_begin(&c->keyspaces, source->txn, txn);

@@ -8,7 +8,6 @@
  */
 #include "sql-lite-frontend/pragma/catalog_shadow.h"
 
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -74,37 +73,6 @@ static bool looks_up_definitions(const struct select *select)
     return false;
 }
 
-enum { TERM_NAME = 1, TERM_TYPE = 2, TERM_PATTERN = 4, TERM_TYPES = 8, TERM_HAS_SQL = 16,
-       TERM_OTHER = 32 };
-
-static bool is_equation(const struct expr *x, const char *column, enum expr_kind other)
-{
-    return x->kind == EXPR_BINARY && x->op == OP_EQ && is_named(x->left, column) &&
-           x->right->kind == other;
-}
-
-/* The kinds of terms in a conjunction. */
-static unsigned kinds_of_terms(const struct expr *x)
-{
-    if (x->kind == EXPR_BINARY && x->op == OP_AND)
-        return kinds_of_terms(x->left) | kinds_of_terms(x->right);
-    if (is_equation(x, "name", EXPR_PARAM)) return TERM_NAME;
-    if (is_equation(x, "type", EXPR_VALUE)) return TERM_TYPE;
-    if (x->kind == EXPR_IN && is_named(x->left, "type")) return TERM_TYPES;
-    if (x->kind == EXPR_UNARY && x->op == OP_NOT_NULL && is_named(x->left, "sql"))
-        return TERM_HAS_SQL;
-    return x->kind == EXPR_CALL && selects_by_name(x) && x->list.first->expr->kind == EXPR_PARAM
-               ? TERM_PATTERN : TERM_OTHER;
-}
-
-/* Release 0.3.0 listed them only to the two lookups that a dump of chosen tables makes. */
-static bool is_dump_lookup(const struct select *select)
-{
-    const unsigned terms = kinds_of_terms(select->where);
-
-    return terms == (TERM_NAME | TERM_TYPE) || terms == (TERM_PATTERN | TERM_TYPES | TERM_HAS_SQL);
-}
-
 const struct shadow_table *sdb__shadow_listed(struct parse *p, const struct schema *schema,
                                               const struct table *owner)
 {
@@ -112,10 +80,8 @@ const struct shadow_table *sdb__shadow_listed(struct parse *p, const struct sche
 
     if (!sql || !session_is_open(sql) || !p->statement || p->statement->kind != STATEMENT_SELECT)
         return NULL;
-    const struct select *select = p->statement->select;
-    const bool is_wanted = sql->pragmas.bears_mistakes ||
-                           (looks_up_definitions(select) &&
-                            (!legacy(sql, LEGACY_HIDDEN_SHADOW_TABLES) || is_dump_lookup(select)));
+    const bool is_wanted =
+        sql->pragmas.bears_mistakes || looks_up_definitions(p->statement->select);
 
     return is_wanted ? shadows_of(p, schema, owner) : NULL;
 }

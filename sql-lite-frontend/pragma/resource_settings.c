@@ -1,24 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resource_settings.c: PRAGMA cache_size, mmap_size, shrink_memory and locking_mode. */
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "index/kv/core/cache_size.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/turns.h"
 #include "sql-lite-frontend/pragma/handlers.h"
 #include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/schema/session_calls.h"
-
-static uint64_t cache_request_of(const struct sdb_sql *sql, const struct database *d, int64_t size)
-{
-    const uint64_t bytes = size ? cache_size_bytes(size) : CACHE_BYTES_LEAST;
-
-    if (!legacy(sql, LEGACY_GROWING_CACHE)) return bytes;
-    const uint64_t before = d->cache_bytes == CACHE_DEFAULT_SIZE ? d->db->options.cache_bytes
-                                                                 : d->cache_bytes;
-
-    return bytes > before ? bytes : d->cache_bytes;
-}
 
 /* Connections share the cache, so this only makes a request (cache_size.h). */
 sdb_status sdb__session_set_cache(struct sdb_sql *sql, int place, int64_t size)
@@ -27,7 +15,8 @@ sdb_status sdb__session_set_cache(struct sdb_sql *sql, int place, int64_t size)
 
     if (place < DATABASES_MOST && sql->databases[place].has_cache_request) {
         struct database *d = &sql->databases[place];
-        const uint64_t bytes = is_valid ? cache_request_of(sql, d, size) : CACHE_DEFAULT_SIZE;
+        const uint64_t bytes = !is_valid ? CACHE_DEFAULT_SIZE
+                               : size    ? cache_size_bytes(size) : CACHE_BYTES_LEAST;
 
         TRY(sdb__cache_request(d->db, bytes));
         sdb__cache_withdraw(d->db, d->cache_bytes);
@@ -55,7 +44,6 @@ sdb_status sdb__set_mmap(struct sdb_sql *sql, const struct statement *pragma)
     const int64_t bytes = number_of(pragma->expr, 0);
 
     if (place == DATABASES_MOST) return no_database(pragma);
-    if (legacy(sql, LEGACY_IGNORED_MMAP_SIZE)) return SDB_OK;
     return sdb__session_set_mmap(sql, place, bytes > 0 ? (uint64_t)bytes : 0);
 }
 

@@ -45,11 +45,8 @@ static struct typing typing_of(const struct resolver *r)
     if (r->is_definition || r->has_digit_booleans)
         return (struct typing){r->p, TYPING_DEFINITION,
                                .has_digit_booleans = r->has_digit_booleans};
-    const struct sdb_sql *sql = r->schema && !r->is_materialized ? r->schema->sql : NULL;
-
     return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT,
-                           .keeps_results = r->is_maintained, .is_maintained = r->is_maintained,
-                           .legacy = sql ? sql->pragmas.legacy : 0};
+                           .keeps_results = r->is_maintained, .is_maintained = r->is_maintained};
 }
 
 bool sdb__select_is_returned(const struct parse *p, const struct select *core)
@@ -185,11 +182,9 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
                                                                    : TYPING_STATEMENT,
                              .keeps_results = resolver_keeps_results(r),
                              .is_maintained = r->is_maintained};
-    struct typing of_operands = t;
     const struct expr written = *x;
 
-    of_operands.legacy = typing_of(r).legacy;
-    sdb__standard_operands(&of_operands, x);
+    sdb__standard_operands(&t, x);
     apply_type_rules(r, t, x);
     sdb__standard_result(&t, x, &written);
     if (r->p->status == SDB_OK) sdb__type_note_mixed_member(x);

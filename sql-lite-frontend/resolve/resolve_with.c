@@ -7,7 +7,6 @@
  *   belongs to, but none of that statement's own.
  */
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/resolve/compound_affinity.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
@@ -111,8 +110,7 @@ bool sdb__resolve_with(struct resolver *r, struct source *source, const struct s
     struct with *w;
 
     if (!source->schema) found = find_with(core->names, source->name, false);
-    if (found.with && r->p->is_standard &&
-        (r->is_materialized || !legacy(r->schema->sql, LEGACY_IMPLICIT_RECURSION))) {
+    if (found.with && r->p->is_standard) {
         const struct found_with visible = find_with(core->names, source->name, true);
 
         /* A name that means nothing else still reads the CTE, as in SQLite. */

@@ -5,7 +5,6 @@
  * The built-in functions have a hidden column for each argument. An equation with one gives an
  * argument that was left out: FROM json_each WHERE json = '[1]'.
  */
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -35,9 +34,7 @@ static void miscounted(struct parse *p, const struct source *source)
 /* As in SQLite, the values of json_each() are not converted when they are compared with text. */
 static uint8_t column_affinity(const struct resolver *r, const struct row_function *f)
 {
-    if (f->list != sdb__json_each || r->p->is_standard) return AFFINITY_NONE;
-    if (r->is_materialized) return AFFINITY_BLOB;
-    return legacy(r->schema->sql, LEGACY_JSON_EACH_AFFINITY) ? AFFINITY_NONE : AFFINITY_BLOB;
+    return f->list == sdb__json_each && !r->p->is_standard ? AFFINITY_BLOB : AFFINITY_NONE;
 }
 
 /* json_each() returns its arguments as text. As in SQLite, they equal the numbers that it got. */

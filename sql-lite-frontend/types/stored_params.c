@@ -37,9 +37,6 @@ static void keep_bound_values(struct parse *p, struct expr *x, unsigned keeps,
             keeps & (KEEPS_ZONE | KEEPS_TEXT) ? sdb__param_bound_type(p, x) : STRICT_NONE;
 
         x->is_output = keeps & KEEPS_EXCESS;
-        if (p->param_types->drops_zone &&
-            strict_is_datetime(strict_of(type ? type : sdb__param_spelled_type(p, x))))
-            return;
         if (type ? type == STRICT_TIMESTAMPTZ && keeps & KEEPS_ZONE : is_kept_text(p, x, keeps))
             x->is_standard = false;
     } else if (x->kind == EXPR_CASE && x->op != OP_AND) {

@@ -19,7 +19,6 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/batch/vector.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/typed_value.h"
 #include "sql-lite-frontend/types/typing.h"
@@ -223,9 +222,6 @@ static bool tests_for_placeholder(unsigned op, const struct expr *x)
 static enum time_refusal refusal_of(const struct typing *t, unsigned op, const struct expr *x)
 {
     if (t->origin == TYPING_DEFINITION || !sdb__expr_is_constant(x)) return REFUSES_NOTHING;
-    if (x->kind == EXPR_VALUE && x->value.type == VALUE_BLOB &&
-        legacy_has(t->legacy, LEGACY_STORAGE_CLASS_ORDER))
-        return REFUSES_NOTHING;
     if (is_range_operator(op)) return REFUSES_UNSORTABLE;
     return x->kind == EXPR_VALUE && t->origin == TYPING_STATEMENT ? REFUSES_ALL : REFUSES_NOTHING;
 }

@@ -5,15 +5,9 @@
  * Branches without a common type are not an error, because SQLite programs write coalesce(day,
  * 'none'). Such values stay as they are, and the result is untyped.
  */
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
-
-static bool converts_choices(const struct typing *t)
-{
-    return !legacy_has(t->legacy, LEGACY_UNCONVERTED_CHOICES);
-}
 
 static struct strict common_number_type(struct parse *p, struct expr **const *slots, size_t count)
 {
@@ -135,10 +129,10 @@ struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots
     for (size_t i = 0; i < count; i++) has_own |= strict_is_own((*slots[i])->strict);
     for (size_t i = 0; i < count && has_own; i++) {
         sdb__type_promote(t, *slots[i], type);
-        if (converts_choices(t)) sdb__type_plain_param(p, slots[i], type);
+        sdb__type_plain_param(p, slots[i], type);
     }
     if (p->status != SDB_OK) return strict_of(STRICT_NONE);
-    converts = compares && has_own && t->origin != TYPING_DEFINITION && converts_choices(t);
+    converts = compares && has_own && t->origin != TYPING_DEFINITION;
     if (type.type == STRICT_DECIMAL) {
         type = common_number_type(p, slots, count);
     } else if (strict_is_datetime(type)) {
@@ -202,9 +196,7 @@ static void unify_ordered(const struct typing *t, struct expr **const *slots, si
     for (size_t i = 0; i < count && !all.type; i++)
         if (strict_is_own((*slots[i])->strict)) all = (*slots[i])->strict;
     if (sdb__nested_unify(t->p, slots, count, &all)) return;
-    if (!all.type || all.flags & TYPE_UNCERTAIN || t->origin == TYPING_DEFINITION ||
-        !converts_choices(t))
-        return;
+    if (!all.type || all.flags & TYPE_UNCERTAIN || t->origin == TYPING_DEFINITION) return;
     for (size_t i = 0; i < count; i++) {
         struct strict common;
 
@@ -227,8 +219,7 @@ static bool is_nullif_by_value(const struct typing *t, const struct expr *x, str
 {
     const struct expr *first, *second;
 
-    if (t->origin == TYPING_DEFINITION || !converts_choices(t) || !x->list.first ||
-        !sdb__expr_calls(x, " nullif "))
+    if (t->origin == TYPING_DEFINITION || !x->list.first || !sdb__expr_calls(x, " nullif "))
         return false;
     first = x->list.first->expr;
     second = x->list.last->expr;

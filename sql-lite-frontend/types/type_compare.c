@@ -9,7 +9,6 @@
  */
 #include <math.h>
 
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/types/type_param.h"
@@ -22,9 +21,7 @@ struct comparison {
 
 static enum operand_check check_of(const struct comparison *c)
 {
-    if (!c->orders) return OPERAND_ACCEPTED;
-    return legacy_has(c->t->legacy, LEGACY_STORAGE_CLASS_ORDER) ? OPERAND_NUMBER_REFUSED
-                                                                : OPERAND_REFUSED;
+    return c->orders ? OPERAND_REFUSED : OPERAND_ACCEPTED;
 }
 
 enum { RETURNS_BOUND_WORD = 1, RETURNS_OTHER = 2 };
@@ -159,7 +156,7 @@ static void meet_paired_number(const struct comparison *c, struct expr **at, str
     if ((*other)->kind == EXPR_COLUMN || strict_is_own((*other)->strict))
         meet_number(c, at, *other);
     else if (needs_number(c, at, *other))
-        sdb__operand_order_with_number(c->t->p, at, other, check_of(c));
+        sdb__operand_order_with_number(c->t->p, at, other);
 }
 
 static bool is_not_column(void *context, struct expr *x)
@@ -214,18 +211,17 @@ static void meet_type(const struct comparison *c, struct strict type, struct exp
         (*at)->value.type != VALUE_BLOB)
         return; /* time_operand.c decides, and takes 2024 for a year */
     /* A blob equals nothing. */
-    if (relation == TYPES_UNRELATED && (!is_unknown || check_of(c) == OPERAND_REFUSED)) {
+    if (relation == TYPES_UNRELATED && (!is_unknown || c->orders)) {
         sdb__type_refuse_comparison(t, type, at);
     } else if (type.type == STRICT_DECIMAL) {
         meet_decimal(c, type, is_unknown, at);
     } else if (type.type == STRICT_JSON) { /* a numeric affinity reads the number in the JSON */
-        if (check_of(c) == OPERAND_REFUSED && is_unknown && !sdb__expr_is_constant(*at) &&
+        if (c->orders && is_unknown && !sdb__expr_is_constant(*at) &&
             sdb__expr_affinity(*at) < AFFINITY_NUMERIC)
-            sdb__operand_convert(p, at, type, check_of(c));
-    } else if (strict_is_datetime(type)) { /* '2024-01-31' - 7 is not meant as a year */
+            sdb__operand_convert(p, at, type, OPERAND_REFUSED);
+    } else if (strict_is_datetime(type)) {
         if (c->orders && is_unknown && !sdb__expr_is_constant(*at))
-            sdb__operand_convert(p, at, type,
-                                 expr_is_arithmetic(*at) ? OPERAND_REFUSED : check_of(c));
+            sdb__operand_convert(p, at, type, OPERAND_REFUSED);
     } else if (strict_is_temporal(type)) {
         sdb__expr_coerce(p, at, type);
     } else if ((*at)->kind == EXPR_VALUE) {

@@ -7,8 +7,6 @@
  * get a ratio. Its value stays an integer there too, but it and all that is computed from it are
  * marked, and a division with a marked operand is done in reals.
  */
-#include "engine/base/mutant.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/schema.h"
 #include "sql-lite-frontend/types/typing.h"
@@ -58,9 +56,6 @@ static bool has_marked_operand(const struct expr *x)
 void sdb__type_division(const struct typing *t, struct expr *x, const struct select *core)
 {
     if (t->p->status != SDB_OK || t->origin == TYPING_DEFINITION) return;
-    if (legacy_has(t->legacy, LEGACY_INTEGER_DIVISION) &&
-        !MUTANT(decimal_cast_ignores_compatibility))
-        return;
     if (x->kind == EXPR_SELECT) {
         x->keeps_fraction = (unsigned)x->column < x->select->column_count &&
                             x->select->columns[x->column].keeps_fraction;

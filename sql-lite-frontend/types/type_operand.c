@@ -135,17 +135,6 @@ static sdb_status refuse_operand(enum strict_type type, const struct value *v)
                     : "cast one of them");
 }
 
-/* Whether a value that does not convert is a time beside a number, or the reverse. */
-static bool mixes_time_and_number(enum strict_type type, const struct value *v)
-{
-    struct datetime ignored;
-
-    if (type == STRICT_REAL) return sdb__time_literal_read(v, &ignored);
-    /* A year is compared as text, by the affinity of the time. */
-    return type == STRICT_TIMESTAMP && value_is_number(v) &&
-           (v->type != VALUE_INT || v->i < 1000 || v->i > 9999);
-}
-
 static sdb_status call_operand_conversion(const struct call *call, const struct value *const *args,
                                           unsigned count, struct value *out)
 {
@@ -158,10 +147,7 @@ static sdb_status call_operand_conversion(const struct call *call, const struct 
     if (out->type == VALUE_NULL || (out->type == VALUE_TEXT && !out->size)) return SDB_OK;
     status = convert_operand_value(call->arena, how->type, out);
     if (status != SDB_END) return status;
-    if (how->check == OPERAND_REFUSED ||
-        (how->check == OPERAND_NUMBER_REFUSED && mixes_time_and_number(how->type, out)))
-        return refuse_operand(how->type, out);
-    return SDB_OK;
+    return how->check == OPERAND_REFUSED ? refuse_operand(how->type, out) : SDB_OK;
 }
 
 static struct value json_scalar(const struct value *v)
@@ -282,8 +268,7 @@ void sdb__operand_for_integer(struct parse *p, struct expr **at, bool compares)
     {{.name = (text), 1, 1, PURE, call_operand_conversion}, (type), (check)}
 #define OPERAND_CONVERSIONS(text, type)                                                            \
     {OPERAND_CONVERSION(text, type, OPERAND_ACCEPTED),                                             \
-     OPERAND_CONVERSION(text, type, OPERAND_REFUSED),                                              \
-     OPERAND_CONVERSION(text, type, OPERAND_NUMBER_REFUSED)}
+     OPERAND_CONVERSION(text, type, OPERAND_REFUSED)}
 
 void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type,
                           enum operand_check check)
@@ -327,16 +312,12 @@ static sdb_status order_with_number(const struct call *call, const struct value 
     return SDB_OK;
 }
 
-void sdb__operand_order_with_number(struct parse *p, struct expr **time, struct expr **number,
-                                    enum operand_check check)
+void sdb__operand_order_with_number(struct parse *p, struct expr **time, struct expr **number)
 {
-    static const struct operand_conversion orders[] = {
-        {{.name = "order", 2, 2, PURE, order_with_number}, STRICT_REAL, OPERAND_REFUSED},
-        {{.name = "order", 2, 2, PURE, order_with_number}, STRICT_REAL, OPERAND_NUMBER_REFUSED}};
+    static const struct operand_conversion order = {
+        {.name = "order", 2, 2, PURE, order_with_number}, STRICT_REAL, OPERAND_REFUSED};
 
-    assert(check != OPERAND_ACCEPTED);
-    *time = sdb__expr_internal_call(p, &orders[check == OPERAND_NUMBER_REFUSED].function, *time,
-                                    strict_of(STRICT_ANY));
+    *time = sdb__expr_internal_call(p, &order.function, *time, strict_of(STRICT_ANY));
     if (p->status != SDB_OK) return;
     (*time)->list = sdb__parse_add(p, (*time)->list, *number, (struct token){0});
     *number = sdb__expr_constant(p, value_int(0));

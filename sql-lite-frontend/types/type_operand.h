@@ -15,7 +15,6 @@
 enum operand_check {
     OPERAND_ACCEPTED,       /* it is a test for equality */
     OPERAND_REFUSED,        /* unless it stands for a missing bound, like the 0 in ifnull(day, 0) */
-    OPERAND_NUMBER_REFUSED, /* only a time beside a number is refused */
     OPERAND_CHECKS
 };
 
@@ -29,8 +28,7 @@ void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type,
  * Makes `*time < *number` and the like compare the sign of their difference with 0. *time is
  * converted as for a number, unless *number is an open bound, before which no time sorts.
  */
-void sdb__operand_order_with_number(struct parse *p, struct expr **time, struct expr **number,
-                                    enum operand_check check);
+void sdb__operand_order_with_number(struct parse *p, struct expr **time, struct expr **number);
 /* Whether it is a literal such as 0, which programs write for "before all other values". */
 bool sdb__operand_is_lowest_bound(const struct expr *x);
 /* Whether it is a conversion that refuses no value. */

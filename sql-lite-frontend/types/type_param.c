@@ -28,9 +28,7 @@ static struct param_type *find_param(const struct parse *p, const struct expr *x
 
 bool sdb__param_is_literal(const struct parse *p, const struct expr *x)
 {
-    const struct param_type *param = find_param(p, x);
-
-    return param && x->is_standard && !param->is_plain;
+    return find_param(p, x) && x->is_standard;
 }
 
 static struct param_type *find_literal_param(const struct parse *p, const struct expr *x)
@@ -297,7 +295,7 @@ void sdb__type_plain_param(struct parse *p, struct expr **at, struct strict type
 
         /* A write keeps the zone. A query returns the same instant, as it does for a literal. */
         if (spelled.type == STRICT_TIMESTAMP && type.type != STRICT_TIMESTAMPTZ &&
-            (*at)->is_output && p->statement->kind != STATEMENT_SELECT && !param->drops_zone &&
+            (*at)->is_output && p->statement->kind != STATEMENT_SELECT &&
             sdb__param_has(p, *at, EXCESS_ZONE))
             return;
         if (strict_is_datetime(type) && strict_is_datetime(spelled))
@@ -452,13 +450,12 @@ static bool compares_by_type(const struct parse *p, struct given given, const st
 {
     const struct strict declared = declared_type(other);
     const bool is_sure = is_certain(sdb__expr_type(other));
-    const bool is_literal = p->is_standard && !p->param_types->is_plain;
 
     if (strict_is_own(other->strict) || given_of(p, other).type.type) return true;
-    if (is_literal && is_given(p, other) && sdb__expr_spelled_type(p, other) &&
+    if (p->is_standard && is_given(p, other) && sdb__expr_spelled_type(p, other) &&
         sdb__expr_spelled_type(p, other) != STRICT_TEXT)
         return true;
-    if (is_literal && !is_given(p, other) && is_sure && declared.type == STRICT_TEXT &&
+    if (p->is_standard && !is_given(p, other) && is_sure && declared.type == STRICT_TEXT &&
         (orders || is_found_by_value(given.type, other)))
         return true;
     if (given.type.type == STRICT_DECIMAL && sdb__expr_affinity(other) >= AFFINITY_NUMERIC)

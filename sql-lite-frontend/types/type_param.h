@@ -38,8 +38,6 @@ struct param_type {
     uint8_t planned_excess;    /* what sdb__value_excess returned for it */
     bool is_unbound;           /* the plan is the first, which is made before anything is bound */
     bool plan_is_incomplete;   /* see sdb__type_defer_error */
-    bool is_plain;             /* it stands for no literal: the behavior plain_parameters */
-    bool drops_zone;           /* the behavior utc_text_times */
 };
 
 /* The type that a text spells, or STRICT_TEXT. Any other value has STRICT_NONE. */

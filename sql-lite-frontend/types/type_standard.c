@@ -9,7 +9,6 @@
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
@@ -70,7 +69,6 @@ static struct strict unify_plain_types(const struct typing *t, struct expr **con
                                        size_t count, enum meeting meeting)
 {
     struct parse *p = t->p;
-    const bool scales = !legacy_has(t->legacy, LEGACY_OWN_DECIMAL_SCALE);
     const bool is_compound = meeting == IN_COMPOUND;
     const unsigned numbers = 1U << STRICT_INTEGER | 1U << STRICT_REAL, text = 1U << STRICT_TEXT;
     unsigned seen = 0;
@@ -82,8 +80,6 @@ static struct strict unify_plain_types(const struct typing *t, struct expr **con
         has_param = true;
         if (sdb__param_is_literal(p, *slots[i]))
             sdb__type_plain_param(p, slots[i], strict_of(STRICT_NONE));
-        else if (p->param_types && p->param_types->is_plain)
-            seen |= 1U << STRICT_NONE;
     }
     for (size_t i = 0; i < count; i++) is_exact = is_exact && is_exact_number(*slots[i]);
     for (size_t i = 0; i < count; i++) {
@@ -91,8 +87,7 @@ static struct strict unify_plain_types(const struct typing *t, struct expr **con
         if (!expr_is_null_literal(*slots[i])) seen |= 1U << certain_type(*slots[i]);
     }
     for (size_t i = 0; i < count && seen & 1U << STRICT_DECIMAL; i++) /* none is a stored result */
-        if (scales && (is_compound || sdb__expr_has_param(*slots[i])))
-            strengthen_integer(p, slots[i]);
+        if (is_compound || sdb__expr_has_param(*slots[i])) strengthen_integer(p, slots[i]);
     if (!(seen & (seen - 1))) return strict_of(STRICT_NONE);
     if (is_compound && seen & text) seen &= ~(1U << STRICT_DECIMAL | 1U << STRICT_BOOLEAN);
     if (seen & ~(numbers | text)) return strict_of(STRICT_NONE);
@@ -154,7 +149,6 @@ static void convert_text_branches(const struct typing *t, struct expr **const *s
                                                          : certain_type(*slots[i]));
     type = strict_of(seen == 1U << STRICT_BOOLEAN ? STRICT_BOOLEAN : STRICT_DECIMAL);
     if ((seen & ~(1U << STRICT_INTEGER)) != 1U << type.type) return;
-    if (type.type == STRICT_DECIMAL && legacy_has(t->legacy, LEGACY_OWN_DECIMAL_SCALE)) return;
     for (size_t i = 0; i < count; i++)
         if (expr_is_text_literal(*slots[i]) && !sdb__literal_converts(p, *slots[i], type, &v))
             return;

@@ -3,7 +3,6 @@
 #include "sql-lite-frontend/types/type_text_number.h"
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/text/json.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/type_nested.h"
@@ -220,11 +219,6 @@ static bool looks_up_text(bool orders, const struct expr *column, struct expr *o
            is_bound_constant(other);
 }
 
-static bool has_column_affinity(const struct expr *x)
-{
-    return x->kind == EXPR_COLUMN && x->affinity >= AFFINITY_TEXT;
-}
-
 void sdb__text_number_pair(const struct typing *t, const struct expr *x, struct expr **at,
                            struct expr **other)
 {
@@ -232,10 +226,6 @@ void sdb__text_number_pair(const struct typing *t, const struct expr *x, struct 
 
     assert(*at && *other);
     if (expr_is_typed(*at) || expr_is_typed(*other)) return;
-    if (legacy_has(t->legacy, LEGACY_PARAMETER_AFFINITY) &&
-        ((has_column_affinity(*at) && is_bound_constant(*other)) ||
-         (has_column_affinity(*other) && is_bound_constant(*at))))
-        return; /* the column's affinity converts the parameter, as in SQLite */
     sdb__type_param_storage(t->p, *at);
     sdb__type_param_storage(t->p, *other);
     if (!looks_up_text(orders, *at, *other)) {

@@ -24,7 +24,6 @@ struct typing {
     bool has_digit_booleans; /* only :: turns a BOOLEAN into the text true or false */
     bool keeps_results;      /* of an index, constraint, generated column or maintained view */
     bool is_maintained;      /* the expression belongs to a maintained view */
-    uint64_t legacy;         /* the connection's behaviors, or none if a result is stored */
 };
 
 /*

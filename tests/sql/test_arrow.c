@@ -296,6 +296,13 @@ START_TEST(values_that_contradict_a_likely_type_decide)
 }
 END_TEST
 
+START_TEST(a_sum_of_no_reals_is_a_real)
+{
+    DO("CREATE TABLE t(x REAL) STRICT");
+    expect_formats("SELECT coalesce(sum(x), 0), sum(x) FROM t", 0, "gg");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("arrow");
@@ -310,6 +317,7 @@ int main(void)
     tcase_add_loop_test(cases, a_reset_statement_ends_its_stream, 0, 2);
     tcase_add_loop_test(cases, types_of_expressions_do_not_depend_on_rows, 0, 3);
     tcase_add_test(cases, values_that_contradict_a_likely_type_decide);
+    tcase_add_test(cases, a_sum_of_no_reals_is_a_real);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -100,25 +100,6 @@ START_TEST(it_grows_as_far_as_is_allowed_and_shrinks)
 }
 END_TEST
 
-START_TEST(with_growing_cache_it_never_shrinks)
-{
-    begin(8 * MIB, NULL);
-    sdb_sql_close(sql);
-    options.cache_bytes = 2 * MIB;
-    options.compatibility = "growing_cache";
-    db = kv_reopen(io, &options, db);
-    OK(sdb_sql_open(db, NULL, &sql));
-    GIVES("SELECT name FROM pragma_legacy_behaviors WHERE enabled", "growing_cache");
-    GIVES("PRAGMA cache_size = 10; PRAGMA cache_size", "10");
-    expect_cache(2 * MIB);
-    DO("PRAGMA cache_size = -4096; PRAGMA cache_size = 10");
-    expect_cache(4 * MIB);
-    DO("PRAGMA compatibility = '0.4'; PRAGMA cache_size = 10");
-    expect_cache(MIB);
-    end();
-}
-END_TEST
-
 /* Opens the database again, with a default cache that holds the table. */
 static void begin_large(void)
 {
@@ -377,7 +358,6 @@ int main(void)
         tcase_add_loop_test(cases, what_did_not_fit_stays_in_memory_afterwards, SDB_CACHE_S3FIFO,
                             SDB_CACHE_TINYLFU + 1);
         tcase_add_test(cases, it_grows_as_far_as_is_allowed_and_shrinks);
-        tcase_add_test(cases, with_growing_cache_it_never_shrinks);
         tcase_add_loop_test(cases, its_memory_returns_to_the_system, 0, 2);
         tcase_add_test(cases, evicting_large_values_trims_the_heap);
         tcase_add_loop_test(cases, the_cache_of_column_tables_follows_it, 0, 2);

@@ -7,6 +7,7 @@
 
 #include "engine/io/file_view.h"
 #include "engine/pager/mapped_read.h"
+#include "sql-lite-frontend/schema/connection.h"
 #include "tests/lib/sparing.h"
 #include "tests/sql/sql_memory.h"
 
@@ -239,6 +240,29 @@ START_TEST(without_memory_they_fail)
 }
 END_TEST
 
+/* Only the connections of the drop-in library see them. */
+START_TEST(shadow_tables_are_listed_to_a_lookup_by_name)
+{
+    static const char *const lookups[] = {
+        "SELECT sql FROM sqlite_master WHERE name=?1 AND type='table'",
+        "select SQL from sqlite_schema where type = 'table' and \"name\" = ?",
+        ("SELECT name, sql FROM sqlite_master WHERE sql NOTNULL AND type IN ('table', 'view') AND "
+         "tbl_name LIKE ?1"),
+        "SELECT sql FROM sqlite_master WHERE name = ?1"};
+    sdb_stmt *stmt;
+
+    if (!*sql_rows(sql, "SELECT 1 FROM pragma_module_list WHERE name = 'fts5'")) return;
+    DO("CREATE VIRTUAL TABLE f USING fts5(a)");
+    sql->guard.is_sqlite = true;
+    DO("BEGIN");
+    OK(sdb_stmt_prepare(sql, lookups[_i], SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_bind_text(stmt, 1, "f_content", strlen("f_content")));
+    OK(sdb_stmt_step(stmt));
+    sdb_stmt_free(stmt);
+    DO("ROLLBACK");
+}
+END_TEST
+
 static void assert_removed(sdb_status status, const char *name)
 {
     char expected[100];
@@ -427,6 +451,7 @@ int main(void)
                         sizeof removed_uses / sizeof *removed_uses);
     tcase_add_test(cases, a_removed_pragma_may_ask_for_the_only_behavior);
     tcase_add_test(cases, the_reserved_option_is_refused);
+    tcase_add_loop_test(cases, shadow_tables_are_listed_to_a_lookup_by_name, 0, 4);
     tcase_add_test(cases, without_memory_they_fail);
     tcase_add_test(cases, a_noop_checkpoint_leaves_the_log);
     tcase_add_test(cases, reindex_expressions_repairs_an_expression_index);

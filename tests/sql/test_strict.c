@@ -262,8 +262,6 @@ START_TEST(a_standard_alter_gives_an_older_table_a_standard_column)
     BALKS("ALTER TABLE t ADD due DATE DEFAULT 'soon'", "cannot store 'soon'");
     GIVES("PRAGMA dialect = sqlite; SELECT min(day) + 1 FROM t; PRAGMA integrity_check",
           "2024-02-01;ok");
-    GIVES("PRAGMA dialect = standard; PRAGMA compatibility = '0.3'; ALTER TABLE t ADD due DATE;"
-          "SELECT instr(sql, 'due DATE') > 0 FROM sqlite_schema WHERE name = 't'", "1");
 }
 END_TEST
 

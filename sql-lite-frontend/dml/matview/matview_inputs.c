@@ -10,7 +10,6 @@
 #include "engine/base/bytes.h"
 #include "engine/pager/superblock.h"
 #include "engine/value/record.h"
-#include "index/kv/core/above.h"
 #include "index/kv/core/txn_features.h"
 #include "index/model/model.h"
 #include "sql-lite-frontend/method/drift.h"
@@ -75,20 +74,10 @@ sdb_status sdb__matview_is_recorded(sdb_txn *txn, sdb_keyspace *keyspace, bool *
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
-bool sdb__matview_may_record(const struct sdb_sql *sql, const struct table *view)
+sdb_status sdb__matview_begin_recording(sdb_txn *txn, sdb_keyspace *keyspace)
 {
-    return !legacy(sql, LEGACY_UNRECORDED_RESULTS) &&
-           sdb__db_may_use_feature(sql->databases[view->database].db, FEATURE_SQL_RECORDED_RESULTS);
-}
-
-sdb_status sdb__matview_begin_recording(const struct sdb_sql *sql, sdb_txn *txn,
-                                        sdb_keyspace *keyspace, bool *out_has_begun)
-{
-    *out_has_begun = false;
-    if (legacy(sql, LEGACY_UNRECORDED_RESULTS)) return SDB_OK;
-    TRY(sdb__txn_try_feature(txn, FEATURE_SQL_RECORDED_RESULTS, out_has_begun));
-    return *out_has_begun ? sdb_put(txn, keyspace, (sdb_slice){&marker, 1}, (sdb_slice){"", 0})
-                          : SDB_OK;
+    TRY(sdb__txn_need_feature(txn, FEATURE_SQL_RECORDED_RESULTS));
+    return sdb_put(txn, keyspace, (sdb_slice){&marker, 1}, (sdb_slice){"", 0});
 }
 
 /* ---- keys --------------------------------------------------------------------------------- */

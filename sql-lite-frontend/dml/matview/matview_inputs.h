@@ -5,7 +5,7 @@
  * A delete must subtract exactly what the insert has added, even if another build computed that.
  * Such a view therefore keeps each input row, under the identities of the base rows that it came
  * from, and a delete subtracts those instead of running the query. A view without the marker was
- * filled by an earlier release, or for one, and has no recorded rows.
+ * filled by an earlier release, and has no recorded rows.
  */
 #ifndef SDB_SQL_DML_MATVIEW_INPUTS_H
 #define SDB_SQL_DML_MATVIEW_INPUTS_H
@@ -28,11 +28,8 @@ void sdb__matview_plan_inputs(struct resolver *r, struct matview_query *query);
 
 /* These two are for the keyspace of a view, or of one of its indexes. */
 SDB_MUST_USE sdb_status sdb__matview_is_recorded(sdb_txn *txn, sdb_keyspace *keyspace, bool *out);
-/* Marks an empty keyspace, unless an earlier release must still be able to write it. */
-SDB_MUST_USE sdb_status sdb__matview_begin_recording(const struct sdb_sql *sql, sdb_txn *txn,
-                                                     sdb_keyspace *keyspace, bool *out_has_begun);
-/* Whether that would succeed. */
-bool sdb__matview_may_record(const struct sdb_sql *sql, const struct table *view);
+/* Marks an empty keyspace as one that has recorded rows. */
+SDB_MUST_USE sdb_status sdb__matview_begin_recording(sdb_txn *txn, sdb_keyspace *keyspace);
 
 /* For `record` of an encoder: stores an input row with its identities. SDB_END: it was there. */
 SDB_MUST_USE sdb_status sdb__matview_inputs_add(void *inputs, const struct value *row);

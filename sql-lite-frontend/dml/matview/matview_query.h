@@ -4,7 +4,6 @@
 #define SDB_SQL_DML_MATVIEW_QUERY_H
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/dml/matview/matview_sources.h"
 #include "sql-lite-frontend/dml/matview/matview_layout.h"
 #include "sql-lite-frontend/exec/op.h"
@@ -28,7 +27,7 @@ struct matview_query {
 /* Whether rows are refused for which the rules of a maintained view would give a wrong result. */
 static inline bool matview_refuses_wrong_results(const struct sdb_sql *sql)
 {
-    return !sql->pragmas.bears_mistakes && !legacy(sql, LEGACY_UNCHECKED_VIEWS);
+    return !sql->pragmas.bears_mistakes;
 }
 
 /* Parses and splits a view. Its sources are numbered from `first_source`. `guard` may be NULL. */

@@ -6,7 +6,6 @@
  * connection and at any time. Otherwise a delete could not subtract what the insert has added.
  */
 #include "engine/base/ascii.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/dml/matview/matview_query.h"
 #include "sql-lite-frontend/func/analytics/list_members.h"
@@ -67,8 +66,7 @@ static bool check_connection_call(void *context, struct expr *x)
     if (c->sql->pragmas.exact_like && !x->is_standard && sdb__name_compare(x->name, "like") == 0)
         sdb__matview_refuse(&c->p, "LIKE under PRAGMA case_sensitive_like", "");
     /* This is not among the rules for a stored view, whose tables must stay writable. */
-    if (sdb__name_compare(x->name, "time_bucket_gapfill") == 0 &&
-        !legacy(c->sql, LEGACY_UNCHECKED_VIEWS)) {
+    if (sdb__name_compare(x->name, "time_bucket_gapfill") == 0) {
         if (dump_is_loading(c->sql))
             sdb__dump_warn(c->sql, c->view, "a maintained view cannot fill gaps");
         else

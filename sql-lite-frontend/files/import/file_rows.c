@@ -12,7 +12,6 @@
 
 #include "engine/formats/tabular/file_list.h"
 #include "engine/formats/tabular/memory_copy.h"
-#include "engine/legacy/behaviors.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/exec/spill_policy.h"
 #include "sql-lite-frontend/files/import/file_source.h"
@@ -159,8 +158,7 @@ static void add_declared_type(struct sql_text *text, const struct file_table *ta
     sdb__note_write(text, table->nested[number]);
     if (table->nested[number].type)
         sdb__text_add(text, sdb__strict_base_name(table->nested[number]));
-    else if (column->format.is_empty && reader_options(table->reader)->flags & SDB_IMPORT_NESTED &&
-             !legacy(table->instance->sql, LEGACY_EMPTY_COLUMNS_AS_TEXT))
+    else if (column->format.is_empty && reader_options(table->reader)->flags & SDB_IMPORT_NESTED)
         sdb__text_add(text, UNDECIDED_NOTE " ANY");
     else
         sdb__text_add(text, reader_column_type_name(column));

@@ -20,7 +20,6 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/formats/tabular/import_config.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/platform/os.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/files/import/file_rows.h"
@@ -163,8 +162,7 @@ static const char **take_arguments(struct resolver *r, const struct source *sour
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "the first argument of %s() must be a file "
                         "name in single quotes, because the file determines its columns",
                         source->name);
-    if (r->p->is_standard && (sdb__name_compare(source->name, "read_parquet") == 0 ||
-                              !legacy(r->schema->sql, LEGACY_JSON_AS_TEXT))) {
+    if (r->p->is_standard) {
         args[count++] = "nested"; /* a later option overrides it */
         args[count++] = "true";
     }

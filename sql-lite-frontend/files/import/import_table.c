@@ -12,7 +12,6 @@
 
 #include "engine/base/ascii.h"
 #include "engine/formats/tabular/memory_copy.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/files/import/file_rows.h"
@@ -243,9 +242,6 @@ static void release_hooks(struct table_load *load)
 
 static sdb_status prepare_table(struct table_load *load)
 {
-    for (unsigned i = 0; !load->target.count && i < load->count; i++)
-        if (strcmp(load->types[i], "ANY") == 0 && legacy(load->sql, LEGACY_EMPTY_COLUMNS_AS_TEXT))
-            load->types[i] = "TEXT";
     EACH_FEATURE(feature) {
         const struct import_hooks *hooks = (*feature)->import;
 
@@ -468,8 +464,7 @@ static sdb_status load_file(struct table_load *load)
     load->may_alter = *flags & SDB_IMPORT_ADD_COLUMNS;
     TRY(find_target(load));
     *flags &= ~(unsigned)SDB_IMPORT_NESTED;
-    if (load->is_standard && (!load->copy || load->is_inferred) &&
-        !(*flags & SDB_IMPORT_NO_NESTED) && !legacy(load->sql, LEGACY_JSON_AS_TEXT))
+    if (load->is_standard && (!load->copy || load->is_inferred) && !(*flags & SDB_IMPORT_NO_NESTED))
         *flags |= SDB_IMPORT_NESTED;
     if (load->copy) TRY(apply_copy(load));
     if (load->engine && load->target.count)

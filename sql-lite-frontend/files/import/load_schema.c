@@ -11,7 +11,6 @@
  * inferred column is JSON, and the struct type is its shape (schema/column_note.h).
  */
 #include "engine/base/ascii.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/files/import/table_load.h"
@@ -158,18 +157,13 @@ static sdb_status add_loaded_column(struct table_load *load, unsigned column, bo
     return SDB_OK;
 }
 
-static bool warns_of_types(const struct table_load *load)
-{
-    return !legacy(load->sql, LEGACY_FEWER_WARNINGS);
-}
-
 static sdb_status run_widening(struct table_load *load, unsigned column, struct sql_text *text,
                                const char *type)
 {
     const char *name = load->names[column];
 
     TRY(sdb__load_run(load, text));
-    if (warns_of_types(load) && strcmp(type, "ANY") != 0)
+    if (strcmp(type, "ANY") != 0)
         IMPORT_WARN(&load->options, "widened the column %s to %.200s", EXCERPT(name, strlen(name)),
                     type);
     return SDB_OK;
@@ -369,7 +363,7 @@ static sdb_status widen_column(struct table_load *load, unsigned column, struct 
     if (status == SDB_INVALID && is_inferred && may_alter && sdb_sql_txn(load->sql))
         return sdb__load_alter(load, column, "", "JSON");
     TRY(status);
-    return own.type == other.type && !is_json && warns_of_types(load)
+    return own.type == other.type && !is_json
                ? warn_of_narrow_member(load, load->names[column], both, other) : SDB_OK;
 }
 
@@ -391,7 +385,7 @@ static sdb_status fit_column(struct table_load *load, unsigned column)
     own = table->columns[number].strict;
     if (sdb__type_name_is_nested(declared, true))
         TRY(sdb__nested_type_parse(&load->arena, declared, &other));
-    if (own.type == STRICT_ANY && other.type && warns_of_types(load))
+    if (own.type == STRICT_ANY && other.type)
         IMPORT_WARN(&load->options, "column %s has no type, so it stores JSON text; ALTER TABLE "
                     "can give it the type %.200s", EXCERPT(name, strlen(name)), declared);
     if (target->is_undecided) return sdb__load_decide_column(load, column);
@@ -436,7 +430,7 @@ static sdb_status avoid_rounding(struct table_load *load, unsigned column)
         return SDB_OK;
     if (!sdb__type_may_round(from, own)) return SDB_OK;
     if (!load->is_inferred || strict_is_nested(own)) {
-        if (!load->copy && warns_of_types(load))
+        if (!load->copy)
             IMPORT_WARN(&load->options, "column %s is %.200s in the file, and is rounded to %.200s",
                         EXCERPT(name, strlen(name)), declared, target->type);
         return SDB_OK;

@@ -21,7 +21,6 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/schema/standard_table.h"
@@ -444,7 +443,7 @@ static sdb_status begin(struct reader *r, bool resumes)
         r->columns[i].format = declared_format(sdb_stmt_declared(r->stmt, i));
         take_strict(&r->columns[i], &r->stmt->columns[i]);
         r->columns[i].is_declared = r->columns[i].format != 0;
-        if (!r->columns[i].is_declared && !legacy(r->stmt->sql, LEGACY_ARROW_INFERRED_TYPES))
+        if (!r->columns[i].is_declared)
             r->columns[i].expected = expected_format(r->stmt->columns[i].strict);
         r->columns[i].has_nanos = r->flags & FLAG_NANOS;
         r->columns[i].is_duration =

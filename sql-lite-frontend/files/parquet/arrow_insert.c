@@ -4,7 +4,6 @@
 
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/dml/bulk_insert.h"
 #include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/files/parquet/file_nested_type.h"
@@ -66,7 +65,6 @@ static void warn_of_field(struct feeder *f, unsigned field, const char *problem)
 
     if (f->has_warned[field]) return;
     f->has_warned[field] = true;
-    if (legacy(f->sql, LEGACY_FEWER_WARNINGS)) return;
     sdb__file_route_notices(f->sql, &options);
     IMPORT_WARN(&options, "column %s %s", EXCERPT(name, strlen(name)), problem);
 }
@@ -168,9 +166,7 @@ static sdb_status next_vectors(void *context, const struct vector **out_columns,
 static sdb_status create_table(sdb_sql *sql, struct feeder *f, const char *table, unsigned flags)
 {
     struct sql_text text = {.allocator = sql->allocator};
-    const bool is_standard = sql->is_standard && !legacy(sql, LEGACY_STRICT_ARROW_TABLES);
-    const char *empty =
-        legacy(sql, LEGACY_EMPTY_COLUMNS_AS_TEXT) ? "TEXT" : UNDECIDED_NOTE " ANY";
+    const bool is_standard = sql->is_standard;
     const char *statement;
 
     sdb__text_add(&text, is_standard ? DIALECT_STANDARD " " : DIALECT_SQLITE " ");
@@ -178,8 +174,8 @@ static sdb_status create_table(sdb_sql *sql, struct feeder *f, const char *table
     sdb__text_name(&text, table);
     for (unsigned i = 0; i < f->root.child_count; i++) {
         sdb__text_add(&text, i ? ", " : is_standard ? "(" INFERRED_TYPES_COMMENT " " : "(");
-        sdb__arrow_declare(&text, &f->arena, &f->root.children[i], empty,
-                           sql->is_standard ? &(struct strict){0} : NULL);
+        sdb__arrow_declare(&text, &f->arena, &f->root.children[i], UNDECIDED_NOTE " ANY",
+                           is_standard ? &(struct strict){0} : NULL);
     }
     sdb__text_add(&text, is_standard ? ")" : ") STRICT");
     if (flags & SDB_ARROW_CREATE_COLUMN)
@@ -256,7 +252,6 @@ sdb_status sdb_arrow_insert(sdb_sql *sql, const char *table, struct ArrowArraySt
         return FAIL(SDB_INVALID, "sdb_arrow_insert: unknown flags %#x", flags);
     sdb__parquet_env_init(&f.env, sql->allocator, sql->options.memory_bytes);
     f.env.value_max = sql->limits[SDB_LIMIT_VALUE_BYTES];
-    f.env.reports_corruption = legacy(sql, LEGACY_CORRUPT_PARQUET);
     f.arena.allocator = sql->allocator;
     json_writer_init(&f.reading.json, &f.env);
     f.reading.texts.allocator = &f.env.allocator;

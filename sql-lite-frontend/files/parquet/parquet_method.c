@@ -13,7 +13,6 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/files/import/file_source.h"
 #include "sql-lite-frontend/files/parquet/parquet_scan.h"
-#include "sql-lite-frontend/pragma/compatibility_setting.h"
 
 static const struct vector_source *const source = &sdb__parquet_vectors;
 
@@ -55,7 +54,6 @@ static sdb_status read_options(const struct instance *instance, struct parquet_c
     TRY(sdb__file_path(instance, &call->path));
     call->options = instance->args + 1;
     call->verify_checksums = true;
-    call->mixed_types = sdb__compatibility_has(instance->sql, LEGACY_PARQUET_MIXED_TYPES);
     call->hive_partitioning = sdb__glob_is_pattern(call->path);
     for (unsigned number = 0; sdb__file_option(instance, number, &name, &value); number++) {
         const bool is_true = strcmp(value, "1") == 0 || ascii_casecmp(value, "true") == 0;

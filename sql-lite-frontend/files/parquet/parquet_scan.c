@@ -11,7 +11,6 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "engine/formats/parquet/parquet_reader.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/method/geometry_codec.h"
 #include "sql-lite-frontend/types/typed_value.h"
@@ -81,7 +80,6 @@ sdb_status sdb__parquet_table_files(const struct instance *instance, struct run 
         .may_use_threads = sdb__db_options(sql->databases[DATABASE_MAIN].db)->scan_threads > 1};
     sdb__parquet_env_init(&out->env, instance->allocator, sql->options.memory_bytes);
     out->env.value_max = sql->limits[SDB_LIMIT_VALUE_BYTES];
-    out->env.reports_corruption = legacy(sql, LEGACY_CORRUPT_PARQUET);
     out->env.convert_geometry = codec ? codec->from_iso : NULL;
     out->env.reads_geometry = table->call.geometry;
     out->env.check = run ? check_run : NULL;

@@ -15,7 +15,6 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -126,7 +125,7 @@ static sdb_status add_sample(const struct call *call, struct counter_state *s, i
     double value;
 
     if (args[0]->type == VALUE_NULL || args[1]->type == VALUE_NULL) return SDB_OK;
-    if (value_is_bytes(args[0]) && !legacy(call->run->sql, LEGACY_RATE_OF_TEXT) &&
+    if (value_is_bytes(args[0]) &&
         sdb__numeral_read(args[0]->data, args[0]->size, &number) != NUMERAL_WHOLE)
         return FAIL(SDB_INVALID, "%s() needs a number, got '%.*s'", call->function->name,
                     (int)(args[0]->size < 40 ? args[0]->size : 40),

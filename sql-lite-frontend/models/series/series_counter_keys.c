@@ -16,7 +16,6 @@
 #include <sdb/hook.h>
 
 #include "engine/base/bytes.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
 #include "sql-lite-frontend/models/series/series_plan.h"
@@ -259,10 +258,7 @@ static void extend_call(struct parse *p, struct expr *call, struct items added,
 static void add_key(const struct tag_search *s, struct expr *call)
 {
     struct parse *p = s->planner->p;
-    const bool ignores_tags =
-        !s->planner->fills_view && legacy(s->planner->run->sql, LEGACY_RATE_ACROSS_TAGS);
-    struct expr *key = ignores_tags ? sdb__expr_constant(p, value_int(0))
-                                    : key_of_tags(s, tags_for_call(s->core, call));
+    struct expr *key = key_of_tags(s, tags_for_call(s->core, call));
 
     extend_call(p, call, sdb__parse_add(p, (struct items){0}, key, (struct token){0}),
                 &sdb__series_keyed_rate, &sdb__series_keyed_increase);

@@ -13,7 +13,6 @@
 #include <stdlib.h>
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/pager/superblock.h"
 #include "index/geo/spatial/id_key.h"
 #include "index/kv/core/above.h"
@@ -171,7 +170,6 @@ static bool may_have_marks(const struct instance *instance)
     return !self->lacks_marks;
 }
 
-/* It adds none while an earlier release must still be able to write the index. */
 sdb_status sdb__geo_index_ensure_marks(struct instance *instance, struct run *run,
                                        bool *out_has_marks)
 {
@@ -183,10 +181,10 @@ sdb_status sdb__geo_index_ensure_marks(struct instance *instance, struct run *ru
 
     *out_has_marks = status == SDB_OK;
     if (status != SDB_NOTFOUND) return status;
-    if (instance->drift != DRIFT_BOTH || legacy(instance->sql, LEGACY_UNRECORDED_RESULTS))
-        return SDB_OK;
-    TRY(sdb__txn_try_feature(instance->txn, FEATURE_SQL_RECORDED_RESULTS, out_has_marks));
-    return *out_has_marks ? mark_all(instance, run) : SDB_OK;
+    if (instance->drift != DRIFT_BOTH) return SDB_OK;
+    TRY(sdb__txn_need_feature(instance->txn, FEATURE_SQL_RECORDED_RESULTS));
+    *out_has_marks = true;
+    return mark_all(instance, run);
 }
 
 sdb_status sdb__geo_index_check_marks(const struct instance *instance, struct run *run)

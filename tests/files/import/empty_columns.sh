@@ -164,13 +164,4 @@ for file in empty.csv empty.parquet; do
     load versions
     gives '1.10 1.1' "a table from a query of $file" "$values"
 done
-
-for option in 0.4.0 empty_columns_as_text; do
-    rm -f t.sdb
-    for name in empty reals; do
-        "$sdb" import t.sdb $name.csv --table t --compatibility $option >.out 2>&1
-    done
-    gives 'TEXT;9.5;VARCHAR' "$option makes it TEXT" "$type" "SELECT max(v) FROM t" \
-        "PRAGMA compatibility = '$option'" "/* sdb:standard */ SELECT typeof(v) FROM 'empty.csv'"
-done
 done_testing

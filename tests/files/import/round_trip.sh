@@ -91,11 +91,6 @@ like "$err:$out" ":*GEOGRAPHY DECIMAL*" "a geography that is stored as text stay
 run "$sdb" t.sdb "import finer.parquet --table wkt"
 like "$status:$err" '0:*column "d" is DECIMAL(3, 2) in the file, and is rounded to DECIMAL(4, 1)' \
     "an import that rounds says so"
-run "$sdb" import t.sdb finer.parquet --table wkt --compatibility fewer_warnings
-is "$status:$err" 0: "but not with fewer_warnings"
-run "$sdb" t.sdb "PRAGMA compatibility = 'fewer_warnings'" "COPY wkt TO 'wkt.csv'" \
-    ".import wkt.csv dotted"
-is "$status:$err" 0: "which also silences lost types and .import"
 
 while IFS='|' read -r format value message; do
     case $formats in *$format*) ;; *) continue ;; esac

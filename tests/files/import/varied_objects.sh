@@ -115,13 +115,6 @@ awk 'BEGIN { while (++n <= 2000) printf "{\"o\":{\"key_%d\":1}}\n", n % 190 }' >
 gives '1' "sparse objects are stored at their own size" "import sparse.jsonl --table sparse" \
     "SELECT (max(length(o)) < 14)::INT FROM sparse"
 
-for option in 0.4.0 json_as_text; do
-    "$sdb" t.sdb "DROP TABLE u"
-    "$sdb" import t.sdb same.jsonl --table u --compatibility $option >.out 2>&1
-    gives 'JSON;JSON|18' "$option infers no type" "$type" "PRAGMA compatibility = '$option'" \
-        "SELECT typeof(items), length(items) - 4 FROM 'a.jsonl' WHERE id = 1"
-done
-
 # ---- Parquet files whose types differ
 "$sdb" t.sdb "COPY (SELECT 1 AS n, 1.5::DECIMAL(4, 1) AS d, DATE '2024-01-01' AS at, 1 AS k)
         TO 'first.parquet';

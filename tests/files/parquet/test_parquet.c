@@ -247,9 +247,6 @@ START_TEST(globs_join_files_by_column_name)
     BALKS("SELECT * FROM read_parquet('*.pq')", "no file matches");
     save_file("cut", "PAR1 without its footer", 23);
     BALKS("SELECT * FROM read_parquet('cut')", "SDB_INVALID"); /* the database is not corrupt */
-    DO("PRAGMA compatibility = 'corrupt_parquet'");
-    BALKS("SELECT * FROM read_parquet('cut')", "SDB_CORRUPT");
-    DO("PRAGMA compatibility = '0.4'");
     ck_assert_int_eq(unlink("cut"), 0);
     BALKS("SELECT * FROM read_parquet('*.parquet', header = true)", "no option header");
     ck_assert(!unlink("y=2024/k=a%20b/p.parquet") && !unlink("y=2025/p.parquet"));

@@ -303,8 +303,6 @@ START_TEST(counters_allow_for_resets)
     FAILS("SELECT rate(usage, time, 60, 600) FROM cpu", "outside its window");
     FAILS("SELECT rate(usage, time) FROM cpu, (VALUES (1), (2))", "a row twice");
     FAILS("SELECT rate('NA', time) FROM plain", "needs a number, got 'NA'");
-    ROWS_ARE("PRAGMA compatibility = '0.3'; SELECT increase('NA', time) FROM plain;"
-             "PRAGMA compatibility = '0.4'", "0.0");
     FAILS("INSERT INTO plain SELECT time, 'b', usage FROM cpu; SELECT rate(usage, time) FROM plain",
           "more than one series");
 }
@@ -425,8 +423,8 @@ START_TEST(the_range_of_gaps_does_not_depend_on_the_plan)
           "GROUP BY time_bucket_gapfill('1h', time)", "it uses gap filling");
     ROWS_ARE("SELECT count(*) FROM plain WHERE time > '0001-01-01' AND time < '9999-12-31' "
              "GROUP BY time_bucket_gapfill('1h', time)", "1;NULL;1");
-    ROWS_ARE("PRAGMA compatibility = '0.3'; CREATE MATERIALIZED VIEW v AS SELECT count(*) "
-             "FROM plain GROUP BY time_bucket_gapfill('1y', time); SELECT * FROM v", "2");
+    ROWS_ARE("PRAGMA loading_dump = ON; BEGIN; CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM "
+             "plain GROUP BY time_bucket_gapfill('1y', time); COMMIT; SELECT * FROM v", "2");
 }
 END_TEST
 

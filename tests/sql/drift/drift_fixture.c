@@ -24,6 +24,14 @@ __attribute__((visibility("default"))) double cos(double x)
     }
 }
 
+void delete_records(sdb_db *db, sdb_keyspace *keyspace, const char *prefix)
+{
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+    OK(sdb_del_range(txn, keyspace, &(sdb_range){.prefix = {prefix, strlen(prefix)}}));
+    OK(sdb_txn_commit(txn));
+}
+
 void count_drift_warning(void *context, const char *message)
 {
     (void)context;

@@ -81,10 +81,11 @@ END_TEST
 START_TEST(an_entry_is_found_although_its_key_and_its_filter_have_drifted)
 {
     drift_build = BUILD_EXACT;
-    if (_i) OK(sdb_sql_exec(sql, "PRAGMA compatibility = 'unrecorded_results'", NULL, NULL));
     DO(tables[0]);
     DO(FILL("300", "value / 200.0") "; CREATE INDEX i ON t(g, cos(x), x) WHERE cos(x) > 0");
-    OK(sdb_sql_exec(sql, "PRAGMA compatibility = '0.4'", NULL, NULL));
+    const struct index *index = sdb__schema_index(sql->schema, DATABASE_MAIN, "i");
+
+    if (_i) delete_records(db, index->keyspace, entries_end(index)->data);
     drift_build = BUILD_NEGATED;
     DO("DELETE FROM t WHERE id > 3; INSERT INTO t(x, g) VALUES (0, 9)");
     ck_assert_uint_eq(count_entries(), 3);

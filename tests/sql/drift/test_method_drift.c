@@ -175,19 +175,18 @@ static uint64_t count_marks(void)
     return count;
 }
 
-/* The index begins as release 0.5.0 would have stored it. In the last two runs it stays so. */
+/* The index begins as release 0.5.0 would have stored it. */
 START_TEST(an_entry_without_a_mark_is_found)
 {
     drift_build = BUILD_EXACT;
-    OK(sdb_sql_exec(sql, "PRAGMA compatibility = 'unrecorded_results'", NULL, NULL));
     DO("CREATE TABLE t(x); INSERT INTO t VALUES (0), (1), (1), (3)");
-    DO(_i % 2 ? "CREATE INDEX i ON t USING spatial(" POINT ") WHERE cos(x) > 0"
-              : "CREATE INDEX i ON t USING quadtree(" POINT ") WHERE cos(x) > 0");
+    DO(_i ? "CREATE INDEX i ON t USING spatial(" POINT ") WHERE cos(x) > 0"
+          : "CREATE INDEX i ON t USING quadtree(" POINT ") WHERE cos(x) > 0");
+    delete_records(db, sdb__schema_index(sql->schema, DATABASE_MAIN, "i")->keyspace, "h");
     ck_assert_uint_eq(count_marks(), 0);
-    if (_i < 2) OK(sdb_sql_exec(sql, "PRAGMA compatibility = '0.4'", NULL, NULL));
     drift_build = BUILD_NEGATED;
     DO("DELETE FROM t WHERE rowid <> 2");
-    ck_assert_uint_eq(count_marks(), _i < 2 ? 2 : 0); /* the marker, and that of the row */
+    ck_assert_uint_eq(count_marks(), 2); /* the marker, and that of the row */
     drift_build = BUILD_EXACT;
     ck_assert_int_eq(check_for_drift(sql), 0);
 }
@@ -232,7 +231,7 @@ int main(void)
     tcase_add_test(methods, a_transaction_moves_many_rows_twice);
     tcase_add_loop_test(methods, a_new_connection_finds_the_entries, 0, COUNT(cases));
     tcase_add_test(methods, a_point_is_found_in_a_crowded_cell);
-    tcase_add_loop_test(methods, an_entry_without_a_mark_is_found, 0, 4);
+    tcase_add_loop_test(methods, an_entry_without_a_mark_is_found, 0, 2);
     tcase_add_test(methods, every_connection_maintains_the_marks);
     suite_add_tcase(suite, methods);
     return suite_run(suite);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_view_drift.c: materialized views of functions that another build computes differently. */
+#include "sql-lite-frontend/dml/matview/matview_store.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "tests/sql/drift/drift_fixture.h"
 #include "tests/sql/sql_memory.h"
@@ -54,6 +55,21 @@ static void create_view(unsigned number)
     DO(text);
 }
 
+/* Leaves the view and its index as release 0.5.0 stored them. */
+static void delete_recorded_inputs(void)
+{
+    static const char tags[][2] = {{MATVIEW_INPUT}, {MATVIEW_RECORDED}};
+
+    OK(sdb__session_look(sql));
+    const struct table *view = sdb__schema_table(sql->schema, DATABASE_MAIN, "v");
+    const struct index *index = sdb__schema_index(sql->schema, DATABASE_MAIN, "i");
+
+    for (size_t i = 0; i < COUNT(tags); i++) {
+        delete_records(db, view->keyspace, tags[i]);
+        if (index) delete_records(db, index->keyspace, tags[i]);
+    }
+}
+
 static void require_view_as_query(void)
 {
     DO("SELECT * FROM v EXCEPT SELECT * FROM q; SELECT * FROM q EXCEPT SELECT * FROM v");
@@ -66,10 +82,8 @@ START_TEST(every_build_removes_the_rows_of_the_others)
     const unsigned number = (unsigned)_i % COUNT(views);
 
     drift_random_state = suite_seed("every_build_removes_the_rows_of_the_others", 1 + (unsigned)_i);
-    if (_i >= (int)COUNT(views))
-        OK(sdb_sql_exec(sql, "PRAGMA compatibility = '0.5.0'", NULL, NULL));
     create_view(number);
-    OK(sdb_sql_exec(sql, "PRAGMA compatibility = '0.4'", NULL, NULL));
+    if (_i >= (int)COUNT(views)) delete_recorded_inputs();
     for (unsigned step = 0; step < suite_count(80, 3000); step++) {
         drift_build = (enum build)drift_below(BUILDS);
         GIVES("PRAGMA quick_check", "ok");
@@ -114,9 +128,8 @@ END_TEST
 
 START_TEST(an_old_view_stays_migrated_after_a_failed_write)
 {
-    OK(sdb_sql_exec(sql, "PRAGMA compatibility = 'unrecorded_results'", NULL, NULL));
     create_view(0);
-    OK(sdb_sql_exec(sql, "PRAGMA compatibility = '0.4'", NULL, NULL));
+    delete_recorded_inputs();
     drift_build = BUILD_BIT_ABOVE;
     BALKS("INSERT INTO a VALUES (30, 0, 0), (1, 0, 0)", "UNIQUE");
     require_view_as_query();
@@ -157,9 +170,8 @@ START_TEST(a_row_that_fails_an_old_view_can_be_deleted)
 {
     drift_build = BUILD_EXACT;
     DO(tables);
-    OK(sdb_sql_exec(sql, "PRAGMA compatibility = 'unrecorded_results'; CREATE MATERIALIZED "
-                    "VIEW v AS SELECT id FROM a WHERE json(iif(cos(x) = -1, '{', 1)); "
-                    "PRAGMA compatibility = '0.4'", NULL, NULL));
+    DO("CREATE MATERIALIZED VIEW v AS SELECT id FROM a WHERE json(iif(cos(x) = -1, '{', 1))");
+    delete_recorded_inputs();
     drift_build = BUILD_NEGATED; /* the query now fails where x is 0 */
     DO("DELETE FROM a WHERE x = 1");
     GIVES("SELECT count(*) FROM v", "16");

@@ -156,6 +156,31 @@ static const char *opening(const char *name, int flags)
 
 #define OPENS(name, flags, wanted) ck_assert_str_eq(opening(name, flags), wanted)
 
+#define REMOVED(name)                                                                              \
+    "the setting " name " has been removed; see \"Upgrading from 0.6.0\" in the changelog "         \
+    "(CHANGELOG.md)"
+
+START_TEST(removed_settings_are_refused)
+{
+    static const char *const uses[][2] = {
+        {"PRAGMA compatibility = '0.4.0'", REMOVED("compatibility")},
+        {"PRAGMA main.row_order = stable", REMOVED("row_order")},
+        {"PRAGMA forget_deleted = 0", REMOVED("forget_deleted")},
+        {"SELECT * FROM pragma_legacy_behaviors", REMOVED("legacy_behaviors")}};
+
+    OPENS("file:a.db?mode=rwc&compatibility=0.5.0", RWC, "1: " REMOVED("compatibility"));
+    EQ(access("a.db", F_OK), -1);
+    OPENS("file:a.db?row_order=any", RWC, "0: not an error");
+    for (size_t i = 0; i < sizeof uses / sizeof *uses; i++) {
+        EQ(sqlite3_exec(other, uses[i][0], NULL, NULL, NULL), SQLITE_ERROR);
+        ck_assert_str_eq(sqlite3_errmsg(other), uses[i][1]);
+    }
+    ck_assert_int_ne(sqlite3_exec(other, "ATTACH 'file:b.db?row_order=stable' AS b", NULL, NULL,
+                                  NULL), SQLITE_OK);
+    ck_assert_str_eq(sqlite3_errmsg(other), REMOVED("row_order"));
+}
+END_TEST
+
 START_TEST(flags_and_uri_parameters_are_checked)
 {
     OPENS("a.db", SQLITE_OPEN_CREATE, "21: bad parameter or other API misuse");
@@ -554,6 +579,7 @@ int main(void)
     tcase_add_test(cases, a_function_chooses_code_and_message);
     tcase_add_loop_test(cases, reset_and_finalize_restore_the_error, 0, 2);
     tcase_add_test(cases, an_interrupt_lasts_while_a_statement_is_active);
+    tcase_add_test(cases, removed_settings_are_refused);
     tcase_add_test(cases, flags_and_uri_parameters_are_checked);
     tcase_add_test(cases, memory_databases_are_shared_by_name);
     tcase_add_loop_test(cases, a_path_is_free_once_its_file_has_gone, 0, 2);

@@ -306,6 +306,14 @@ START_TEST(dollar_parameters_have_their_number)
 }
 END_TEST
 
+START_TEST(a_cte_without_recursive_reads_the_table_of_its_name)
+{
+    GIVES("CREATE TABLE c(n INTEGER); INSERT INTO c VALUES (7);"
+          "WITH c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 3) SELECT sum(n) FROM c",
+          "1");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("standard");
@@ -329,6 +337,7 @@ int main(void)
     tcase_add_loop_test(cases, definitions_keep_their_dialect, 0, 2);
     tcase_add_test(cases, the_setting_is_transactional_and_shared);
     tcase_add_test(cases, dollar_parameters_have_their_number);
+    tcase_add_test(cases, a_cte_without_recursive_reads_the_table_of_its_name);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -380,16 +380,15 @@ START_TEST(converted_parameters_use_indexes)
 }
 END_TEST
 
-START_TEST(compatibility_lets_a_text_column_convert_a_bound_number)
+START_TEST(a_text_column_does_not_convert_a_bound_number)
 {
     sdb_stmt *stmt;
 
     DO("PRAGMA dialect = standard; CREATE TABLE t(s TEXT UNIQUE);"
        "INSERT INTO t VALUES ('2023-05'), ('2024-05')");
-    if (_i) DO("PRAGMA compatibility = '0.3'");
     stmt = prepared("SELECT count(*) FROM t WHERE s > ?");
     OK(sdb_stmt_bind_int(stmt, 1, 2024));
-    ck_assert_ptr_nonnull(strstr(first_value(stmt), _i ? "INTEGER 1" : "cannot convert"));
+    ck_assert_ptr_nonnull(strstr(first_value(stmt), "cannot convert"));
     sdb_stmt_free(stmt);
 }
 END_TEST
@@ -411,7 +410,7 @@ int main(void)
     tcase_add_test(cases, bad_input_leaves_the_parameter);
     tcase_add_loop_test(cases, a_standard_parameter_means_what_its_literal_does, 0, 2);
     tcase_add_test(cases, converted_parameters_use_indexes);
-    tcase_add_loop_test(cases, compatibility_lets_a_text_column_convert_a_bound_number, 0, 2);
+    tcase_add_test(cases, a_text_column_does_not_convert_a_bound_number);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

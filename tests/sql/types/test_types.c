@@ -347,6 +347,7 @@ START_TEST(values_that_a_column_cannot_convert_give_warnings)
     warns("INSERT INTO u SELECT i FROM s", "u.x has no type, so an INTERVAL");
     warns("INSERT INTO u SELECT i FROM s WHERE i IS NULL", NULL);
     GIVES("SELECT x FROM u WHERE rowid > 3", "1234567890123456789.25;2 days;10 days");
+    warns("INSERT INTO u VALUES ('1 day'::INTERVAL)", "u.x has no type, so an INTERVAL");
 
     has_geo = sdb_sql_exec(sql, "SELECT st_point(1, 2)", NULL, NULL) == SDB_OK;
     DO("PRAGMA dialect = standard; CREATE TABLE g(a geometry(Point), b geography)");

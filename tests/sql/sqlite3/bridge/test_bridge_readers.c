@@ -144,8 +144,7 @@ static const char *const changes[] = {
     "CREATE TEMP TRIGGER r AFTER UPDATE ON plain BEGIN SELECT 1; END", "DROP TRIGGER r",
     "ATTACH '' AS aux; CREATE TABLE aux.far(n); CREATE TABLE aux.json_each(n)", "DETACH aux",
     "PRAGMA dialect = standard", "PRAGMA dialect = sqlite", "PRAGMA fp_digits = 17",
-    "PRAGMA fp_digits = 15", "PRAGMA case_sensitive_like = 1", "PRAGMA case_sensitive_like = 0",
-    "PRAGMA compatibility = '0.3'", "PRAGMA compatibility = '0.4'"};
+    "PRAGMA fp_digits = 15", "PRAGMA case_sensitive_like = 1", "PRAGMA case_sensitive_like = 0"};
 
 static void open_with_schema(void)
 {

@@ -1,15 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_release_0_4.c: programs written for 0.4.0 run, by default or with PRAGMA compatibility. */
+/* test_bound_text.c: text that is bound to a parameter in the standard dialect loses nothing. */
 #include <stdio.h>
-#include <stdlib.h>
-#include <sdb/connection.h>
-#include <sdb/hook.h>
 
-#include "engine/legacy/behaviors.h"
 #include "tests/sql/sql_memory.h"
 
-#define AS_0_4 "PRAGMA compatibility = '0.4.0'"
-#define ENABLED "SELECT group_concat(name) FROM pragma_legacy_behaviors WHERE enabled"
 #define ZONED "2024-01-31 23:30:00+02:00"
 #define LONG_DECIMAL "12345678901234567890.123"
 
@@ -39,69 +33,12 @@ static const char *with_bound(const char *statement, const char *type, const cha
     return result;
 }
 
-START_TEST(the_option_takes_releases_and_names)
+START_TEST(a_parameter_converts_as_its_literal_does)
 {
-    static const char *const wrong[] = {"", "0.4.1", "0.4.0,", ",0.3", "-", "Open_groups",
-                                        "open_groups rate_of_text"};
-    char text[100];
-
-    GIVES(ENABLED, "NULL");
-    DO(AS_0_4);
-    GIVES("PRAGMA compatibility", "0.4.0");
-    GIVES("SELECT count(*) FROM pragma_legacy_behaviors WHERE enabled <> (releases LIKE '%4.0%')",
-          "0");
-    DO("PRAGMA compatibility = open_groups");
-    GIVES(ENABLED, "open_groups");
-    GIVES("PRAGMA compatibility", "custom");
-    DO("PRAGMA compatibility = ' 0.3, -0.3 ,rate_of_text,open_groups, -open_groups'");
-    GIVES(ENABLED, "rate_of_text");
-    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
-        (void)snprintf(text, sizeof text, "PRAGMA compatibility = '%s'", wrong[i]);
-        ck_assert_int_eq(sdb_sql_exec(sql, text, NULL, NULL), SDB_INVALID);
-    }
-    GIVES(ENABLED, "rate_of_text");
-}
-END_TEST
-
-/* Every list of up to 5 of these pieces is either taken whole, or changes nothing. */
-START_TEST(any_text_of_the_option_is_parsed_within_its_bounds)
-{
-    static const char *const pieces[] = {"", ",", "-", " ", "0.3", "open_groups", "\xff"};
-    enum { PIECES = sizeof pieces / sizeof *pieces, LISTS = 7 * 7 * 7 * 7 * 7 };
-    unsigned accepted = 0;
-
-    for (unsigned list = 0; list < LISTS; list++) {
-        char text[80];
-        size_t size = 0;
-        uint64_t set = UINT64_MAX;
-
-        for (unsigned i = 0, rest = list; i < 5; i++, rest /= PIECES)
-            size += (size_t)snprintf(text + size, sizeof text - size, "%s", pieces[rest % PIECES]);
-        char *exact = strdup(text);
-
-        ck_assert_ptr_nonnull(exact);
-        const sdb_status status = sdb__legacy_parse("compatibility", exact, &set);
-
-        free(exact);
-        if ((status == SDB_OK) == (set == UINT64_MAX)) ck_abort_msg("'%s'", text);
-        accepted += status == SDB_OK;
-    }
-    ck_assert_uint_gt(accepted, 0);
-}
-END_TEST
-
-START_TEST(one_behavior_brings_no_other)
-{
-    DO("PRAGMA compatibility = ctas_vector_blob");
     ck_assert_str_eq(with_bound("SELECT typeof(coalesce(?, 0))", NULL, "30"), "INTEGER");
-    DO("PRAGMA compatibility = plain_parameters");
-    ck_assert_str_eq(with_bound("SELECT coalesce(?, 0)", NULL, "007"), "007");
-    ck_assert_str_eq(with_bound("SELECT ? || ''", "BOOLEAN", "1"), "1");
-    GIVES("SELECT coalesce('30', p) FROM t", "30.000");
-    DO("PRAGMA compatibility = own_decimal_scale");
     ck_assert_str_eq(with_bound("SELECT coalesce(?, 0)", NULL, "007"), "7");
     ck_assert_str_eq(with_bound("SELECT ? || ''", "BOOLEAN", "1"), "true");
-    GIVES("SELECT coalesce('30', p) FROM t", "30");
+    GIVES("SELECT coalesce('30', p) FROM t", "30.000");
 }
 END_TEST
 
@@ -113,7 +50,6 @@ START_TEST(an_integer_does_not_round_bound_text)
         "ifnull(?, n) * 1"};
     char text[200];
 
-    if (_i) DO(AS_0_4);
     for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
         (void)snprintf(text, sizeof text, "SELECT %s FROM t", values[i]);
         ck_assert_str_eq(with_bound(text, NULL, "9.99"), "9.99");
@@ -241,7 +177,6 @@ END_TEST
 
 START_TEST(only_the_column_converts_bound_text)
 {
-    if (_i) DO(AS_0_4);
     ck_assert_str_eq(with_bound("UPDATE t SET s = coalesce(?, 0) RETURNING s", NULL, "007"), "007");
     ck_assert_str_eq(with_bound("INSERT INTO t(p) VALUES (coalesce(?, 0.0)) RETURNING p", NULL,
                                 LONG_DECIMAL), LONG_DECIMAL);
@@ -262,7 +197,6 @@ START_TEST(a_text_column_keeps_the_zone_of_a_bound_time)
         "INSERT INTO keyed VALUES (1, '') ON CONFLICT DO UPDATE SET s = ? RETURNING s"};
 
     DO("CREATE TABLE keyed(id INTEGER PRIMARY KEY, s TEXT); INSERT INTO keyed VALUES (1, '')");
-    if (_i) DO(AS_0_4);
     for (size_t i = 0; i < sizeof writes / sizeof *writes; i++)
         ck_assert_str_eq(with_bound(writes[i], "TIMESTAMPTZ", ZONED), ZONED);
     ck_assert_str_eq(with_bound("SELECT count(*) FROM keyed WHERE s = ?", "TIMESTAMPTZ", ZONED),
@@ -275,7 +209,6 @@ END_TEST
 START_TEST(bound_text_beside_a_timestamp_is_stored_with_its_zone)
 {
     const char *choice = "SELECT coalesce(?, TIMESTAMP '2024-01-01')";
-    const char *write = "UPDATE t SET s = ? RETURNING s";
     const char *stored_choice =
         "INSERT INTO untyped VALUES (coalesce(?, TIMESTAMP '2024-01-01')) RETURNING v";
 
@@ -284,77 +217,27 @@ START_TEST(bound_text_beside_a_timestamp_is_stored_with_its_zone)
     ck_assert_str_eq(with_bound(stored_choice, NULL, ZONED), ZONED);
     ck_assert_str_eq(with_bound("SELECT TIMESTAMP '2024-01-31 22:00' > coalesce(?, TIMESTAMP "
                                 "'2024-01-01')", NULL, ZONED), "1");
-    DO(AS_0_4);
-    ck_assert_str_eq(with_bound(choice, NULL, ZONED), ZONED);
-    DO("PRAGMA compatibility = '0.5.0'");
-    ck_assert_str_eq(with_bound(write, "TIMESTAMPTZ", ZONED), "2024-01-31 21:30:00");
-    ck_assert_str_eq(with_bound(stored_choice, NULL, ZONED), "2024-01-31 21:30:00");
-}
-END_TEST
-
-START_TEST(the_option_lets_a_cte_read_itself)
-{
-    const char *query = "WITH t(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM t WHERE n < 3) "
-                        "SELECT sum(n) FROM t";
-
-    GIVES(query, "1");
-    DO("PRAGMA compatibility = implicit_recursion");
-    GIVES(query, "6");
-}
-END_TEST
-
-START_TEST(the_option_selects_the_standard_write_order)
-{
-    DO("PRAGMA write_order = sqlite");
-    DO("PRAGMA compatibility = '0.3'");
-    GIVES("PRAGMA write_order", "sqlite");
-    DO(AS_0_4);
-    GIVES("PRAGMA write_order", "standard");
-}
-END_TEST
-
-static void count_warning(void *count, const char *message)
-{
-    (void)message;
-    ++*(int *)count;
-}
-
-START_TEST(the_option_does_not_warn_of_stored_values)
-{
-    int count = 0;
-
-    DO("PRAGMA dialect = sqlite; CREATE TABLE plain(v)");
-    if (_i) DO(AS_0_4);
-    sdb_sql_on_warning(sql, count_warning, &count);
-    DO("INSERT INTO plain VALUES ('1 day'::INTERVAL)");
-    sdb_sql_on_warning(sql, NULL, NULL);
-    ck_assert_int_eq(count, !_i);
 }
 END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("release 0.4");
+    Suite *suite = suite_create("bound text");
     TCase *cases = tcase_create("sql");
 
     tcase_set_timeout(cases, 120);
     tcase_add_checked_fixture(cases, open_standard, close_memory);
-    tcase_add_test(cases, the_option_takes_releases_and_names);
-    tcase_add_test(cases, any_text_of_the_option_is_parsed_within_its_bounds);
-    tcase_add_test(cases, one_behavior_brings_no_other);
-    tcase_add_loop_test(cases, an_integer_does_not_round_bound_text, 0, 2);
+    tcase_add_test(cases, a_parameter_converts_as_its_literal_does);
+    tcase_add_test(cases, an_integer_does_not_round_bound_text);
     tcase_add_test(cases, bound_text_beside_a_boolean_reaches_an_integer_column);
     tcase_add_test(cases, a_bound_word_is_a_condition_as_its_literal_is);
     tcase_add_loop_test(cases, a_word_is_a_condition_of_upsert_and_merge, 0, 2);
     tcase_add_test(cases, a_real_does_not_round_a_long_bound_number);
     tcase_add_test(cases, a_long_bound_number_sorts_among_reals);
     tcase_add_test(cases, a_long_bound_number_passes_whole_beside_an_integer);
-    tcase_add_loop_test(cases, only_the_column_converts_bound_text, 0, 2);
-    tcase_add_loop_test(cases, a_text_column_keeps_the_zone_of_a_bound_time, 0, 2);
+    tcase_add_test(cases, only_the_column_converts_bound_text);
+    tcase_add_test(cases, a_text_column_keeps_the_zone_of_a_bound_time);
     tcase_add_test(cases, bound_text_beside_a_timestamp_is_stored_with_its_zone);
-    tcase_add_test(cases, the_option_lets_a_cte_read_itself);
-    tcase_add_test(cases, the_option_selects_the_standard_write_order);
-    tcase_add_loop_test(cases, the_option_does_not_warn_of_stored_values, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
