@@ -3,7 +3,6 @@
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "index/kv/core/above.h"
 #include "index/kv/read/key_sampler.h"
 #include "sql-lite-frontend/method/method.h"
@@ -67,7 +66,7 @@ void sdb__uncommitted_add(struct sdb_sql *sql, const struct table *table, int64_
     struct uncommitted *all;
     struct added_rows *added;
 
-    if (!rows || !sql->txns[table->database] || legacy(sql, LEGACY_COMMITTED_ESTIMATES)) return;
+    if (!rows || !sql->txns[table->database]) return;
     all = sdb__method_state(sql, &state_type);
     if (!all) ASIDE(all = sdb__method_state_add(sql, &state_type));
     if (!all) return;

@@ -120,8 +120,7 @@ static sdb_status resume_scan(struct scan_op *s, sdb_slice *key, sdb_slice *valu
 static inline sdb_status step(struct scan_op *s, sdb_slice *key, sdb_slice *value)
 {
     if (s->resumes) return resume_scan(s, key, value);
-    if (s->order.moved_nulls || s->order.has_ties_forward)
-        return sdb__scan_next_in_order(s, key, value);
+    if (s->order.moved_nulls) return sdb__scan_next_in_order(s, key, value);
     if (s->path.distinct) return sdb__scan_next_distinct(s, key, value);
     TRY(s->path.backwards ? sdb_cursor_prev(s->cursor, key, value)
                           : sdb_cursor_next(s->cursor, key, value));

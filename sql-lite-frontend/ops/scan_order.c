@@ -33,8 +33,7 @@ void sdb__scan_set_order(struct op *scan, struct scan_order order)
 {
     struct scan_op *s = (struct scan_op *)scan;
 
-    assert(!path_jumps(&s->path) || !(order.moved_nulls || order.has_ties_forward));
-    assert(!order.has_ties_forward || (order.has_wide_rows && s->path.index && s->path.backwards));
+    assert(!path_jumps(&s->path) || !order.moved_nulls);
     s->order = order;
 }
 
@@ -148,9 +147,7 @@ static sdb_status begin_group(struct key_walk *w, unsigned part)
         TRY(remember_key(w));
     }
     w->scan->reordered_at = head_size(w, w->last);
-    if (!w->scan->order.has_ties_forward) return SDB_OK;
-    TRY(seek_edge(w, (struct key_group){head_size(w, w->last + 1), NULL}, false, false));
-    return w->has_entry ? SDB_OK : SDB_END;
+    return SDB_OK;
 }
 
 /* Finds the value of `part` that follows the head's. `has_left`: the cursor is just past that. */
@@ -191,27 +188,24 @@ static bool continues_group(const struct key_walk *w)
 {
     const size_t at = w->scan->reordered_at;
 
-    if (w->scan->order.has_ties_forward) return is_within(w, head_size(w, w->last + 1));
     return is_within(w, at) &&
            is_null_at(w, *w->key, at, w->last) == is_null_at(w, head_of(w), at, w->last);
 }
 
 sdb_status sdb__scan_next_in_order(struct scan_op *s, sdb_slice *key, sdb_slice *value)
 {
-    const bool turns = s->order.has_ties_forward;
     const struct index *index = s->path.index;
     struct key_walk w = {s, index ? index->parts : s->table->key, 0, key, value, false};
 
-    assert(turns ? index != NULL : s->order.moved_nulls != 0);
-    w.last = turns && index ? index->count - 1
-                            : 31 - (unsigned)__builtin_clz(s->order.moved_nulls | 1U);
+    assert(s->order.moved_nulls != 0);
+    w.last = 31 - (unsigned)__builtin_clz(s->order.moved_nulls | 1U);
     if (!s->head.size) return first_entry(&w);
-    TRY(step_cursor(&w, s->path.backwards && !turns));
+    TRY(step_cursor(&w, s->path.backwards));
     if (continues_group(&w)) return SDB_OK;
     for (unsigned part = w.last + 1; part-- > s->path.equal_count;) {
         bool found;
 
-        TRY(next_value(&w, part, part == w.last && !turns, &found));
+        TRY(next_value(&w, part, part == w.last, &found));
         if (found) return begin_group(&w, part + 1);
     }
     return SDB_END;

@@ -11,7 +11,6 @@ struct op;
 struct scan_order {
     uint16_t moved_nulls; /* a bit for each key part whose NULLs come at the other end */
     bool has_wide_rows;   /* an index is read an entry at a time, to limit the bytes in a batch */
-    bool has_ties_forward; /* with that, backwards: equal index entries come in row key order */
 };
 
 /* For an operator from sdb__op_scan. A path that jumps (path_jumps) cannot be reordered. */

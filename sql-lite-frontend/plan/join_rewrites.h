@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* join_rewrites.h: rewrites of a FROM clause for typed pipelines. Failures go to planner->p. */
+/* join_rewrites.h: rewrites of a FROM clause. Failures go to planner->p. */
 #ifndef SDB_SQL_PLAN_JOIN_REWRITES_H
 #define SDB_SQL_PLAN_JOIN_REWRITES_H
 

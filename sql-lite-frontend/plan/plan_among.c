@@ -178,7 +178,7 @@ struct source *sdb__list_source(struct planner *planner, struct expr *in, double
 
     *fact = (struct fact){.name = "value", .used = true};
     if (in->select) {
-        sdb__select_ignore_order(in->select);
+        select_ignore_order(in->select);
         fact->affinity = in->select->columns[0].own_affinity;
         fact->collation = in->select->columns[0].own_collation;
     }
@@ -216,7 +216,6 @@ static struct expr *membership_as_list(struct from *f, const struct term *term)
     struct expr values;
 
     if (!source || source->table->method == &sdb__row_tables) return NULL;
-    if (f->named > 1 && sdb__from_keeps_released_order(f)) return NULL;
     as_in.expr = sdb__membership_as_in(f->planner, term->expr);
     if (!as_in.expr || !is_list(f, &as_in)) return NULL;
     values = (struct expr){.kind = EXPR_EXISTS, .select = as_in.expr->select};

@@ -44,36 +44,6 @@ static bool keeps_column(const struct expr *column, const struct expr *other)
     return mine >= AFFINITY_NUMERIC || mine == compared || compared <= AFFINITY_BLOB;
 }
 
-/*
- * Whether a term compares a TEXT column with one without a type, in a SELECT that must return its
- * rows in the order of the releases that had no search for such a term.
- */
-static bool must_not_reorder(const struct from *f, const struct expr *x, const struct expr *known)
-{
-    return x->kind == EXPR_BINARY && sdb__expr_affinity(known) == AFFINITY_BLOB &&
-           sdb__expr_affinity(known == x->left ? x->right : x->left) == AFFINITY_TEXT && f->core &&
-           !f->core->only_exists && sdb__plan_keeps_row_order(f->planner, f->core);
-}
-
-/* Whether a search for one value of the next key part returns rows in the table's order. */
-static bool keeps_table_order(const struct from *f, const struct choice *c, enum expr_op op)
-{
-    return f->count == 1 && (op == OP_EQ || op == OP_IS) &&
-           (!c->index || c->equal_count + 1 == c->index->count);
-}
-
-/*
- * Whether that search finds one row at most, in a join whose order has been chosen without it.
- * The rows then come in the order of a hash join.
- */
-static bool keeps_join_order(const struct from *f, unsigned i, const struct choice *c,
-                             enum expr_op op)
-{
-    if (!f->steps || op != OP_EQ || c->is || c->lists || c->skipped) return false;
-    return c->index ? c->index->unique && c->equal_count + 1 == c->index->count
-                    : c->equal_count + 1 == f->sources[i]->table->key_count;
-}
-
 /* Is it what an index has: the expression `part`, or if that is NULL a column? */
 static bool is_part(const struct expr *x, const struct source *source, int column,
                     const struct expr *part)
@@ -120,11 +90,9 @@ static bool take_list(const struct from *f, unsigned i, const struct part *part,
 
     for (const struct key_list *list = f->lists; list; list = list->next)
         if (list->equation.sides[0] == UINT64_C(1) << i && !f->terms[list->origin].done &&
-            !(list->keeps_table_order && c->index && !c->equal_count) &&
             (!best || list->values->among_rows < best->values->among_rows) &&
             known_side(f, &list->equation, i, part ? part->column : ROWID, own,
-                       part ? sdb__collate_part(f->planner->schema, part) : -1, &op) &&
-            !must_not_reorder(f, list->equation.expr, list->equation.expr->right))
+                       part ? sdb__collate_part(f->planner->schema, part) : -1, &op))
             best = list;
     if (!best) return false;
     c->equal[c->equal_count] = best->equation.expr->right;
@@ -162,9 +130,7 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
             c->pattern_by = &f->terms[t];
         }
         known = known_side(f, &f->terms[t], i, column, own, collation, &op);
-        if (!known || (must_not_reorder(f, x, known) && !keeps_table_order(f, c, op) &&
-                       !keeps_join_order(f, i, c, op)))
-            continue;
+        if (!known) continue;
         if (op == OP_EQ || op == OP_IS) {
             c->is |= (uint32_t)(op == OP_IS) << c->equal_count;
             c->equal[c->equal_count] = known;

@@ -10,7 +10,6 @@
  *
  * Source: El-Helw et al., Optimization of Common Table Expressions in MPP Database Systems, 2015.
  */
-#include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/join_rewrites.h"
 
@@ -70,13 +69,11 @@ void sdb__push_into_cte(struct planner *planner, const struct select *core, stru
     const struct with *with = first->with;
     struct with *copy;
 
-    /* On row tables, a filter might choose another index, and so change the order of the rows. */
     if (with->keeping != KEEP_IF_SHARED || with->shared || !p->statement ||
         p->statement->kind != STATEMENT_SELECT || !is_first_of_all_uses(first) ||
-        !sdb__vector_reads_source(planner, first) ||
+        with->recursive || with->reaches ||
         !sdb__expr_is_steady(&(struct expr){.kind = EXPR_EXISTS, .select = with->select}, true))
         return;
-    assert(!with->recursive && !with->reaches);
     copy = sdb__plan_alloc(planner, 1, sizeof *copy);
     if (!copy) return;
     *copy = *with;

@@ -682,9 +682,6 @@ struct op *sdb__from_plan(struct from *f, struct select *core, bool *out_ordered
     sdb__from_try_order(f, core, cost);
     if (f->count > 1) sdb__from_substitute_arguments(f);
     if (!sdb__from_take_steps(f)) return NULL;
-    sdb__from_narrow_steps(f);
-    if (!count && sdb__from_state_order(f, core))
-        return sdb__plan_from(planner, core, cells, out_ordered);
     sdb__from_try_searches(f);
     sdb__from_sort_lists(f);
     op = build_all(f, core, out_ordered);

@@ -38,7 +38,6 @@ struct key_list {
     struct source *values; /* stands for the list, and is not one of the query's sources */
     unsigned origin;       /* the term that it was made of */
     bool is_exact;         /* it replaces that term */
-    bool keeps_table_order; /* it may not lead the first part of an index (plan_lists.c) */
     double cost;           /* of computing the values once */
 };
 
@@ -177,6 +176,13 @@ static inline const struct key_list *key_list_of(const struct term *equation)
 static inline bool from_is_top_n(const struct from *f)
 {
     return f->core && f->core->limit && f->core->order.count && !f->core->before;
+}
+
+/* Notes that the reader of a SELECT, which may be a compound, ignores the order of its rows. */
+static inline void select_ignore_order(struct select *select)
+{
+    for (struct select *arm = select->limit ? NULL : select; arm; arm = arm->before)
+        arm->is_unordered = true;
 }
 
 static inline struct expr *expr_unary(struct parse *p, enum expr_op op, struct expr *of)
@@ -496,14 +502,5 @@ const struct vector_source *sdb__vector_source_of(const struct planner *planner,
 /* Whether a source is a subquery that has one in its FROM, directly or in a further subquery. */
 bool sdb__vector_reads_source(const struct planner *planner, const struct source *source);
 bool sdb__vector_has_source(const struct planner *planner, const struct select *core);
-
-/* ---- plan_row_order.c --------------------------------------------------------------------- */
-
-/* Whether the result can show the order in which FROM returns its rows. */
-bool sdb__select_shows_row_order(const struct select *core);
-/* Whether its plan must then return them in the order that release 0.4.0 gave. */
-bool sdb__plan_keeps_row_order(const struct planner *planner, const struct select *core);
-/* Notes that the reader of a SELECT, which may be a compound, ignores the order of its rows. */
-void sdb__select_ignore_order(struct select *select);
 
 #endif

@@ -13,7 +13,6 @@
 #include <math.h>
 
 #include "sql-lite-frontend/exec/subquery.h"
-#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
@@ -93,31 +92,14 @@ static void add_or(struct from *f, unsigned t, unsigned i)
     if (list) list->cost = cost;
 }
 
-/*
- * Earlier releases scanned the table for x = ANY(list). To keep that order, the list leads to row
- * keys as an OR does, unless the query asks for its own first rows. A scan converts each value to a
- * member, so it is taken to be slower however many rows the list may find.
- */
 static void add_membership(struct from *f, unsigned t, unsigned i)
 {
-    enum { ROWS_SHARE = 25, COST_SHARE = 4, ROWS_MIN = 500 };
-    const double scan_cost = fmax(from_rows(f->sources[i]), ROWS_MIN);
-    struct term as_in = {.expr = sdb__membership_as_in(f->planner, f->terms[t].expr)};
-    struct key_list *list;
-    struct expr *keys;
-    double cost, rows;
+    struct expr *in = sdb__membership_as_in(f->planner, f->terms[t].expr);
 
-    if (!as_in.expr || !may_search_by(f, i, as_in.expr)) return;
-    if (sdb__from_is_guarded(f, i, &f->terms[t],
-                             &(struct expr){.kind = EXPR_EXISTS, .select = as_in.expr->select}))
-        return;
-    list = add_list(f, t, i, as_in.expr, sdb__list_rows(as_in.expr));
-    if (!list || from_is_top_n(f) || sdb__from_column(as_in.expr->left, f->sources[i]) == ROWID)
-        return;
-    keys = sdb__from_or_keys(f, &as_in, i, INFINITY, &cost, &rows);
-    list->keeps_table_order = !f->sources[i]->indexed_by;
-    list = keys ? add_list(f, t, i, keys, fmin(rows, scan_cost / ROWS_SHARE)) : NULL;
-    if (list) list->cost = fmin(cost, scan_cost / COST_SHARE);
+    if (in && may_search_by(f, i, in) &&
+        !sdb__from_is_guarded(f, i, &f->terms[t],
+                              &(struct expr){.kind = EXPR_EXISTS, .select = in->select}))
+        (void)add_list(f, t, i, in, sdb__list_rows(in));
 }
 
 /* Whether an OR is left to sdb__from_try_lists, which plans its branches only if that may pay. */
@@ -151,110 +133,9 @@ void sdb__from_add_key_lists(struct from *f)
             add_to_sources(f, t, add_or);
         else if (term->expr->kind == EXPR_IN)
             add_to_sources(f, t, add_in);
-        else if (sdb__membership_operand(term->expr) && !sdb__from_keeps_released_order(f))
+        else if (sdb__membership_operand(term->expr))
             add_to_sources(f, t, add_membership);
     }
-}
-
-/* ---- lists that must not change the order of the rows ------------------------------------- */
-
-/* Replaces *c by a cheaper path over `index` with a list, if that visits the keys in order. */
-static void narrow_by(const struct from *f, unsigned i, struct index *index, struct choice *c)
-{
-    struct choice other;
-
-    sdb__from_path(f, i, index, true, &other);
-    for (unsigned k = 0; other.parts && k < other.equal_count; k++)
-        if (other.lists >> k & 1 && other.parts[k].descending) return;
-    if (!other.lists || other.cost >= c->cost) return;
-    other.rows = c->rows;
-    *c = other;
-}
-
-/* `like` is the path whose order the new one must have. */
-static void narrow_path(const struct from *f, unsigned i, struct choice like, struct choice *c)
-{
-    if (like.method || like.one || f->sources[i]->indexed_by) return;
-    if (like.index) narrow_by(f, i, (struct index *)like.index, c);
-    if (is_in_table_order(&like)) narrow_by(f, i, NULL, c);
-}
-
-static void narrow_step(struct from *f, unsigned i, struct choice *step)
-{
-    const uint64_t placed = f->placed;
-
-    if (step->by_key || (!placed && !step->hash)) {
-        narrow_path(f, i, *step, step);
-        return;
-    }
-    if (!step->hash) narrow_path(f, i, f->own[i], step);
-    f->placed = 0;
-    f->alone = true;
-    narrow_path(f, i, f->own[i], &f->own[i]);
-    f->alone = false;
-    f->placed = placed;
-}
-
-void sdb__from_narrow_steps(struct from *f)
-{
-    const struct key_list *const before = f->lists;
-
-    for (unsigned t = 0; t < f->term_count && f->planner->p->status == SDB_OK; t++)
-        if (sdb__membership_operand(f->terms[t].expr) && sdb__from_keeps_released_order(f))
-            add_to_sources(f, t, add_membership);
-    for (unsigned n = 0; n < f->count && f->planner->p->status == SDB_OK; n++) {
-        const unsigned i = f->order[n];
-        const struct table *table = f->sources[i]->table;
-        bool has_list = false;
-
-        for (const struct key_list *list = f->lists; list != before; list = list->next)
-            has_list |= list->equation.sides[0] == UINT64_C(1) << i;
-        if (has_list && !(f->sources[i]->join & JOIN_RIGHT)) narrow_step(f, i, &f->steps[n]);
-        if (n && table && sdb__virtual_sorts_like_index(table)) sdb__from_alone(f, i, &f->own[i]);
-        f->placed |= UINT64_C(1) << i;
-    }
-    f->placed = 0;
-}
-
-/* Whether step `n` returns the matches of each earlier row by ascending rowids, without a list. */
-static bool comes_by_rowid(struct from *f, unsigned n)
-{
-    const unsigned i = f->order[n];
-    const struct table *table = f->sources[i]->table;
-    const struct choice *step = &f->steps[n], *path = n && !step->by_key ? &f->own[i] : step;
-    bool has_equality = false;
-    struct expr *key;
-
-    for (unsigned t = 0; t < f->term_count; t++)
-        has_equality |= sdb__from_finds(f, &f->terms[t], i, &key);
-    return table && table->method == &sdb__row_tables && !table->without_rowid && !path->method &&
-           !(step->by_key && step->lists && n) && (path->one || is_in_table_order(path)) &&
-           (!step->hash || (n && has_equality));
-}
-
-bool sdb__from_state_order(struct from *f, struct select *core)
-{
-    struct parse *p = f->planner->p;
-    bool is_by_rowid = true, has_list = false;
-
-    for (const struct key_list *list = f->lists; list; list = list->next)
-        has_list |= sdb__membership_operand(f->terms[list->origin].expr) != NULL;
-    if (!has_list || f->count < 2 || f->last_right >= 0 || f->steps->lists || f->steps->one ||
-        core != f->planner->limited || core->before || !select_keeps_rows(core) ||
-        !sdb__from_keeps_released_order(f))
-        return false;
-    for (unsigned n = 0; n < f->count && is_by_rowid; n++) {
-        is_by_rowid = comes_by_rowid(f, n);
-        f->placed |= UINT64_C(1) << f->order[n];
-    }
-    f->placed = 0;
-    for (unsigned n = 0; n < f->count && is_by_rowid; n++) {
-        const struct source *source = f->sources[f->order[n]];
-
-        source->columns[source->table->column_count].used = true;
-        core->order = items_with(p, core->order, sdb__from_number(p, source));
-    }
-    return is_by_rowid && p->status == SDB_OK;
 }
 
 /* ---- the loop over a list ----------------------------------------------------------------- */

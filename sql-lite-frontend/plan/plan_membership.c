@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/func/analytics/list_members.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/parse/extended.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
 
@@ -144,4 +145,15 @@ void sdb__from_sort_lists(struct from *f)
 
         if (x && f->planner->p->status == SDB_OK) f->terms[t].expr = x;
     }
+}
+
+bool sdb__from_is_guarded(const struct from *f, unsigned i, const struct term *term,
+                          const struct expr *operand)
+{
+    const uint64_t own = UINT64_C(1) << i;
+
+    for (const struct term *t = f->terms; t < term; t++)
+        if (t->needs & term->needs & ~own && (t->only == (int)i || t->needs & own))
+            return sdb__expr_may_reject(operand);
+    return false;
 }

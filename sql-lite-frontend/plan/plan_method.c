@@ -16,6 +16,7 @@
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/method_offer.h"
 #include "sql-lite-frontend/plan/method_order.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
@@ -146,6 +147,22 @@ static bool may_offer(const struct offers *o, const struct offer *offer)
             table->columns[offer->number].is_hidden);
 }
 
+/*
+ * Whether to offer a term to the method of table `i`. Only a range on a materialized view is held
+ * back: if it is guarded, and in a second plan, because its bound may have failed.
+ */
+static bool admit_range(const struct from *f, unsigned i, const struct term *term)
+{
+    if (is_op(term->expr, OP_EQ) || is_op(term->expr, OP_IS) ||
+        !sdb__virtual_sorts_like_index(f->sources[i]->table))
+        return true;
+    if (sdb__from_is_guarded(f, i, term, term->expr) ||
+        !sdb__probe_operands(f->planner, term->expr))
+        return false;
+    f->planner->retry.computes_ahead = true;
+    return true;
+}
+
 static void collect_terms(struct offers *o)
 {
     const struct from *f = o->from;
@@ -157,7 +174,7 @@ static void collect_terms(struct offers *o)
         if (!sdb__method_may_use(f, term, o->source) ||
             (!match_operands(o, term->expr, offer) && !match_list(o, term->expr, offer)))
             continue;
-        if (!may_offer(o, offer) || !sdb__from_admit_range(f, o->source, term)) continue;
+        if (!may_offer(o, offer) || !admit_range(f, o->source, term)) continue;
         offer->only = term->only;
         offer->usable = offer->usable || sdb__from_must_substitute(f, term, o->source);
         /* The rows of a RIGHT JOIN are read again when the outer rows change. */

@@ -19,7 +19,6 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/plan/key_probe.h"
@@ -95,9 +94,8 @@ static struct match whole_if(struct match m, bool whole)
 }
 
 /* Can the scan move the NULLs of key part `at`, if the path has any? */
-static bool place_nulls(const struct from *f, const struct choice *c, unsigned at, struct match *m)
+static bool place_nulls(const struct choice *c, unsigned at, struct match *m)
 {
-    if (m->parts > c->equal_count && legacy(f->planner->run->sql, LEGACY_TIE_ORDER)) return false;
     if (at == c->equal_count && (c->lower || c->upper || c->pattern || c->not_null)) return true;
     if (c->pattern || c->converts || at >= PARTS_MOST) return false;
     m->nulls |= (uint16_t)(1u << at);
@@ -149,7 +147,7 @@ static struct match match_each(const struct from *f, unsigned i, const struct ch
         if (!is_item(f, i, part, o)) return m;
         turned = o->descending != (part && part->descending);
         if ((m.parts > c->equal_count && turned != m.backwards) || (turned && c->pattern)) return m;
-        if (moves_nulls(table, part, o) && ((own && at >= own) || !place_nulls(f, c, at, &m)))
+        if (moves_nulls(table, part, o) && ((own && at >= own) || !place_nulls(c, at, &m)))
             return m;
         m.backwards = turned;
         m.parts++;
@@ -211,7 +209,7 @@ bool sdb__from_comes_by(const struct from *f, const struct items *order)
     const struct match m = match_order(f, f->order[0], f->steps, order);
 
     return m.whole && m.backwards == f->steps->backwards &&
-           m.nulls == f->steps->order.moved_nulls && !f->steps->order.has_ties_forward;
+           m.nulls == f->steps->order.moved_nulls;
 }
 
 /* Does one list name all that the other does? */
@@ -281,7 +279,6 @@ static void consider(const struct from *f, unsigned i, struct index *index, bool
     c.order.moved_nulls = m.nulls;
     c.limits_each = c.lists != 0;
     if (!m.whole && (c.lists || !is_presorted(core, &c, &m))) return;
-    if (c.lists && m.nulls && legacy(f->planner->run->sql, LEGACY_TIE_ORDER)) return;
     if (c.visited > s->max_visited) return;
     left = fmin(s->chosen->rows, c.rows); /* by the rest of WHERE */
     if (f->count > 1) left *= select_keeps_rows(core) ? f->yield : fmin(f->yield, 1);
@@ -332,7 +329,7 @@ static bool take_limited(const struct from *f, const struct select *core, unsign
 
 /*
  * Makes `c` an index in the order of ORDER BY, if sorting the bytes of the result costs more than
- * fetching its rows. Rows that tie must come as a sort returns them, in the order of the table.
+ * fetching its rows.
  */
 static bool take_for_wide_rows(const struct from *f, const struct select *core, unsigned i,
                                struct choice *c)
@@ -345,17 +342,15 @@ static bool take_for_wide_rows(const struct from *f, const struct select *core, 
     if (c->method || c->one || table->method != &sdb__row_tables) return false;
     for (struct index *index = table->indexes; index; index = index->next) {
         struct choice other;
-        struct match m;
 
-        if (!from_has_keys(f, i, index) || (!is_in_table_order(c) && !is_row_key(index))) continue;
+        if (!from_has_keys(f, i, index)) continue;
         sdb__from_path(f, i, index, false, &other);
-        m = match_order(f, i, &other, &core->order);
-        if (!m.whole || m.parts < index->count || other.cost >= best.cost || other.converts ||
-            other.equal_count == index->count || (c->by_key && other.visited > 2 * c->visited))
+        if (!match_order(f, i, &other, &core->order).whole || other.cost >= best.cost ||
+            other.converts || other.equal_count == index->count ||
+            (c->by_key && other.visited > 2 * c->visited))
             continue;
         best = other;
         best.order.has_wide_rows = true;
-        best.order.has_ties_forward = m.backwards && m.parts == index->count && !is_row_key(index);
     }
     if (!best.index) return false;
     bytes = sdb__sample_result_bytes(f->planner, f->sources[i], &core->result);

@@ -255,9 +255,7 @@ double sdb__from_share_read(const struct from *f, unsigned i, const struct choic
 {
     double values = 0;
 
-    if (c->visited < SHORT_SEARCH_ROWS ||
-        (!f->core->only_exists && sdb__plan_keeps_row_order(f->planner, f->core)))
-        return 0;
+    if (c->visited < SHORT_SEARCH_ROWS) return 0;
     for (const struct term *term = f->terms; term < terms_end(f); term++) {
         struct expr *mine;
         struct side side;

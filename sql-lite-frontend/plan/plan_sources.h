@@ -22,35 +22,11 @@ struct expr *sdb__membership_as_in(struct planner *planner, const struct expr *p
 void sdb__from_sort_lists(struct from *f);
 
 /*
- * Whether the result shows the order of the rows, and no ORDER BY sorts them (plan_row_order.c).
- * Then such lists, and ranges on a materialized view, must not affect the join order or an index's
- * order, because release 0.4.0 searched by neither.
- */
-bool sdb__from_keeps_released_order(const struct from *f);
-/*
  * Whether `operand` of a join term may fail for a row that an earlier term on source `i` rejects. A
- * search of that source would compute it before that term is tested.
+ * search of that source would compute it before that term is tested (plan_membership.c).
  */
 bool sdb__from_is_guarded(const struct from *f, unsigned i, const struct term *term,
                           const struct expr *operand);
-/*
- * Whether to offer a term to the method of table `i`. Only a range on a materialized view is held
- * back: while such a join order is chosen, if it is guarded, and in a second plan, because its
- * bound may have failed.
- */
-bool sdb__from_admit_range(const struct from *f, unsigned i, const struct term *term);
-/* Then has the chosen steps use the lists and ranges that keep the order (plan_lists.c). */
-void sdb__from_narrow_steps(struct from *f);
-/*
- * If no step could use such a list, but the join returns its rows in the order of their rowids,
- * gives `core` that ORDER BY. True: it should be planned again, and is then free to use the list.
- */
-bool sdb__from_state_order(struct from *f, struct select *core);
-
-static inline bool is_in_table_order(const struct choice *c)
-{
-    return !c->index || (c->equal_count == c->index->count && !c->lists && !c->spelled);
-}
 
 /* Makes step `n` keep the rows of a call or required path, if it would read the same ones again. */
 void sdb__from_keep_required(struct from *f, unsigned n);

@@ -7,7 +7,6 @@
 #include <math.h>
 
 #include "engine/base/mutant.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/ops/scan.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
@@ -77,18 +76,6 @@ const struct expr *sdb__from_tried_column(const struct expr *x)
     return input->kind == EXPR_COLUMN && !strict_is_own(input->strict) ? input : NULL;
 }
 
-/* Whether a query would show that a search returns rows by their spelling, unlike a scan. */
-static bool shows_spelling_order(const struct from *f)
-{
-    const struct select *core = f->core;
-    const struct statement *statement = f->planner->p->statement;
-
-    if (!core || core->only_exists || !sdb__plan_keeps_row_order(f->planner, core)) return false;
-    if (statement && (statement->kind == STATEMENT_UPDATE || statement->kind == STATEMENT_DELETE))
-        return false;
-    return core->result.count != 1 || !sdb__expr_is_literal(core->result.first->expr);
-}
-
 /* The spelling of `TRY_CAST(column AS type) = constant`, or none. It moves *x to the column. */
 static enum spelling tried_cast_spelling(const struct from *f, const struct expr **x,
                                          const struct spelled_term *t)
@@ -96,7 +83,7 @@ static enum spelling tried_cast_spelling(const struct from *f, const struct expr
     const struct expr *column = sdb__from_tried_column(*x);
 
     if (!column || t->op != OP_EQ || t->known->strict.type != (*x)->strict.type ||
-        sdb__from_needs(f, t->known) || shows_spelling_order(f))
+        sdb__from_needs(f, t->known))
         return SPELLING_NONE;
     *x = column;
     return t->known->strict.type == STRICT_TIME ? SPELLING_TIME_OF_DAY : SPELLING_INTERVAL;
@@ -176,8 +163,7 @@ void sdb__from_spelled(const struct from *f, unsigned i, bool with_lists, struct
             take_equality(c, &t, term);
             return;
         }
-        if (!legacy(f->planner->run->sql, LEGACY_TIE_ORDER) || !sdb__from_keeps_released_order(f))
-            take_bound(c, &t, term);
+        take_bound(c, &t, term);
     }
     for (const struct key_list *list = with_lists ? f->lists : NULL; list; list = list->next) {
         if (list->equation.sides[0] != UINT64_C(1) << i || f->terms[list->origin].done ||

@@ -58,8 +58,6 @@ void sdb__pragma_warn_of_maximum(struct sdb_sql *sql, const struct statement *pr
 
 struct value sdb__tell_optimizations(const struct asking *a);
 SDB_MUST_USE sdb_status sdb__set_optimizations(struct sdb_sql *sql, const struct statement *pragma);
-struct value sdb__tell_row_order(const struct asking *a);
-SDB_MUST_USE sdb_status sdb__set_row_order(struct sdb_sql *sql, const struct statement *pragma);
 
 /* Fails for a pragma that gives a key (safety_settings.c). */
 SDB_MUST_USE sdb_status sdb__refuse_key_pragma(const struct statement *pragma);

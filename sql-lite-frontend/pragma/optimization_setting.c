@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* optimization_setting.c: PRAGMA disabled_optimizations and PRAGMA row_order. */
+/* optimization_setting.c: PRAGMA disabled_optimizations. */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -68,23 +68,4 @@ struct value sdb__tell_optimizations(const struct asking *a)
     const char *names = a->sql->disabled_optimization_names;
 
     return value_text(names, strlen(names));
-}
-
-struct value sdb__tell_row_order(const struct asking *a)
-{
-    const char *name = a->sql->pragmas.allows_any_order ? "any" : "stable";
-
-    return value_text(name, strlen(name));
-}
-
-sdb_status sdb__set_row_order(struct sdb_sql *sql, const struct statement *pragma)
-{
-    const char *word = word_of(pragma->expr);
-    const bool is_any = word && sdb__name_compare(word, "any") == 0;
-
-    if (!is_any && (!word || sdb__name_compare(word, "stable") != 0))
-        return FAIL(SDB_INVALID, "PRAGMA row_order must be stable or any");
-    if (is_any != sql->pragmas.allows_any_order) session_expire_plans(sql);
-    sql->pragmas.allows_any_order = is_any;
-    return SDB_OK;
 }

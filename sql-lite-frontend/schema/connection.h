@@ -150,7 +150,6 @@ struct sql_pragmas {
     uint8_t disabled_optimizations; /* enum optimization */
     bool references;                /* foreign_keys */
     bool has_set_references;        /* otherwise `references` follows the dialect */
-    bool allows_any_order;          /* row_order = any */
     bool exact_like;                /* case_sensitive_like */
     bool ignores_checks;            /* ignore_check_constraints */
     bool bears_mistakes;            /* writable_schema: ALTER skips invalid definitions */

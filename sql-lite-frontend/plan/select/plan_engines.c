@@ -16,8 +16,8 @@
  * their columns, or a method that a join term searches. It is *excluded* if no pipeline may read
  * it.
  *
- * Invariant: a SELECT is whole exactly if it was in release 0.4.0, and is never divided, if it
- *   shows the order of its rows (plan_row_order.c), or might need a second plan and cannot get one.
+ * Invariant: a SELECT that might need a second plan, and cannot get one, is never divided. It is
+ *   whole only if every source is ordinary: none is dependent or excluded, or has only a method.
  * Costs: nothing is estimated if the row tables are small and every source is ordinary.
  */
 #include "sql-lite-frontend/plan/select/plan_engines.h"
@@ -52,7 +52,7 @@ struct engine_choice {
     const char *reason;                /* the first why the pipeline is not whole */
     const char *repeats;               /* why the SELECT runs for each outer row; may be NULL */
     uint64_t row_table_rows;
-    const char *keeps_plan;            /* why the invariant applies; may be NULL */
+    bool lacks_retry;                  /* the invariant applies */
     bool forbids_whole;
 };
 
@@ -145,12 +145,11 @@ static const char *obstacle_in_statement(struct engine_choice *c)
         c->repeats = "a trigger or a correlated write";
     else if (sdb__expr_reads_outer_row(&whole, c->cells))
         c->repeats = "a correlated subquery";
-    if (!c->keeps_plan && !may_retry(c, &whole) && may_need_retry(c, &whole))
-        c->keeps_plan = "a pipeline might fail too late for a second plan";
+    c->lacks_retry = !may_retry(c, &whole) && may_need_retry(c, &whole);
     if (!reads_before_writes(planner) && !core->aggregates && !core->group.count &&
-        (!core->is_unordered || c->keeps_plan))
+        (!core->is_unordered || c->lacks_retry))
         return c->repeats ? c->repeats : "part of an UPDATE or DELETE";
-    return c->keeps_plan ? c->repeats : NULL;
+    return c->lacks_retry ? c->repeats : NULL;
 }
 
 /* ---- the sources -------------------------------------------------------------------------- */
@@ -165,19 +164,9 @@ static const char *endless_source(const struct engine_choice *c, const struct so
         return "a table-valued function that may have no end";
     /* A recursion may be endless, if only a LIMIT stops it. */
     if (s->with && (s->with->busy || (s->with->recursive && core->limit &&
-                                      (c->keeps_plan || !is_drained || core->distinct))))
+                                      (c->lacks_retry || !is_drained || core->distinct))))
         return "a recursive CTE";
     return NULL;
-}
-
-static bool has_legacy_row_order(const struct engine_choice *c, const struct source *s)
-{
-    const struct select *core = c->core;
-
-    return sdb__vector_keeps_join_order(c->planner, core) &&
-           (s->lateral || (s->is_call && core->from.count > 1) ||
-            (s->join & JOIN_FULL) == JOIN_FULL ||
-            (s->join & JOIN_RIGHT && s != core->from.first->next));
 }
 
 static void classify_source(struct engine_choice *c, unsigned i)
@@ -195,14 +184,13 @@ static void classify_source(struct engine_choice *c, unsigned i)
     else if (has_vectors || sdb__vector_reads_source(c->planner, s))
         c->vectors |= source_bit(i);
     if (endless) note_source(c, i, &c->excluded, endless);
-    if (has_legacy_row_order(c, s)) forbid_whole(c, "the row order of release 0.3.0");
     if (!s->table) return;
     (void)sdb__estimate_rows(s->table);
     if (has_vectors) return;
     c->row_table_rows += s->table->rows;
     if (!sdb__table_has_method(s->table)) return;
     c->methods |= source_bit(i);
-    forbid_whole(c, c->keeps_plan);
+    if (c->lacks_retry) forbid_whole(c, "a pipeline might fail too late for a second plan");
 }
 
 /* The path to the rows of a table, if it is joined last. */
@@ -270,25 +258,26 @@ static bool only_rows_can_search(struct engine_choice *c, unsigned i)
             by_vectors.bound_count < by_rows.bound_count);
 }
 
-/* Whether a table can supply the first term of ORDER BY, so that LIMIT ends its row join early. */
+/* Whether LIMIT ends a row join early: there is no ORDER BY, or a table supplies its first term. */
 static bool may_stop_early(struct engine_choice *c)
 {
     const struct select *core = c->core;
     const struct expr *first = core->order.count ? core->order.first->expr : NULL;
     const int i = first ? only_relation(sdb__from_needs(&c->from, first)) : -1;
     const struct source *s = i < 0 ? NULL : c->from.sources[i];
+    const bool saves_reading = c->row_table_rows > SMALL_ROW_TABLES || c->dependent;
     struct choice path;
 
     if (!core->limit || !select_keeps_rows(core)) return false;
-    if (c->keeps_plan) return true;
+    if (c->lacks_retry) return true;
+    if (!first) return saves_reading || c->repeats;
     if (!s || !s->table || !c->from.own) return false;
     path = c->from.own[i];
     if (s->table->spec) return sdb__method_order(&c->from, core, (unsigned)i, &path) > 0;
     if (c->methods & source_bit((unsigned)i) && sdb__from_column(first, s) < ROWID &&
         sdb__method_order(&c->from, core, (unsigned)i, &path))
         return true;
-    return (c->row_table_rows > SMALL_ROW_TABLES || c->dependent) &&
-           sdb__source_has_key_on(s, first);
+    return saves_reading && sdb__source_has_key_on(s, first);
 }
 
 /* ---- costs -------------------------------------------------------------------------------- */
@@ -535,7 +524,7 @@ static bool choose_kept_rows(struct engine_choice *c)
 
 static bool choose_by_cost(struct engine_choice *c)
 {
-    const bool may_nest = !c->keeps_plan && c->core->engine == ENGINE_ANY &&
+    const bool may_nest = !c->lacks_retry && c->core->engine == ENGINE_ANY &&
                           c->from.count > 1 && sdb__select_may_nest(c->core);
     struct division whole, other;
     double rows;
@@ -544,7 +533,7 @@ static bool choose_by_cost(struct engine_choice *c)
     if (other.cost < 0) return explain_rows(c, "the arguments of a table are not constants");
     if (names_later_table(&c->from))
         return explain_rows(c, "an ON clause that names a later table");
-    for (unsigned i = 0; !c->keeps_plan && i < c->from.count; i++) {
+    for (unsigned i = 0; !c->lacks_retry && i < c->from.count; i++) {
         if (c->from.sources[i]->table) find_searches(c, i);
         if (only_rows_can_search(c, i)) forbid_whole(c, "a range join on a value that may fail");
     }
@@ -557,7 +546,8 @@ static bool choose_by_cost(struct engine_choice *c)
     else if (may_nest)
         plan_mixed(c, &other);
     /* The new plan may compute a value for a row that row operators would not reach. */
-    c->planner->retry.computes_ahead |= !c->keeps_plan && (other.count || whole.cost <= other.cost);
+    c->planner->retry.computes_ahead |=
+        !c->lacks_retry && (other.count || whole.cost <= other.cost);
     if (whole.cost <= other.cost) {
         nest_parts(c, &whole, ENGINE_ROWS);
         return true;
@@ -589,22 +579,16 @@ bool sdb__choose_engines(struct planner *planner, struct select *core, struct ce
     c = core->engine == ENGINE_ROWS ? NULL : sdb__plan_alloc(planner, 1, sizeof *c);
     if (!c) return false;
     *c = (struct engine_choice){.planner = planner, .core = core, .cells = cells};
-    if (sdb__plan_keeps_row_order(planner, core) || sdb__vector_keeps_join_order(planner, core))
-        c->keeps_plan = "the row order of release 0.4.0";
     obstacle = core->engine == ENGINE_VECTORS ? excluded_term : obstacle_in_statement(c);
     if (obstacle) return explain_rows(c, obstacle);
     forbid_whole(c, excluded_term);
     if (core->from.count > RELATIONS_MAX) forbid_whole(c, "a join of more than 32 tables");
     forbid_whole(c, sdb__full_join_obstacle(planner, core));
-    for (struct source *s = core->from.first; s; s = s->next) {
-        if (s->select && !s->with && !c->keeps_plan && reads_before_writes(planner))
-            sdb__select_ignore_order(s->select);
-        c->from.sources[c->from.count++] = s;
-    }
+    for (struct source *s = core->from.first; s; s = s->next) c->from.sources[c->from.count++] = s;
     for (unsigned i = 0; i < c->from.count; i++) classify_source(c, i);
-    if (c->reason && c->keeps_plan) return explain_rows(c, c->reason);
+    if (c->reason && c->lacks_retry) return explain_rows(c, c->reason);
     if (!c->reason && !c->repeats && !c->methods && c->row_table_rows <= SMALL_ROW_TABLES &&
-        (c->keeps_plan || !join_may_reject(core)))
+        (c->lacks_retry || !join_may_reject(core)))
         return true;
     is_whole = choose_by_cost(c);
     planner->method_choices = answers; /* those were given for other joins */

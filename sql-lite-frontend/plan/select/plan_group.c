@@ -9,7 +9,6 @@
 
 #include <string.h>
 
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
@@ -307,8 +306,7 @@ static struct op *plan_row_groups(struct planner *planner, struct op *child, str
     bool saves_memory = !sdb__run_has_file(planner->run);
 
     for (unsigned i = 0; i < by.count; i++) saves_memory &= !by.aggregates[i].order_count;
-    by.holds_all = saves_memory &&
-                   (planner->retry.is_second_plan || legacy(planner->run->sql, LEGACY_OPEN_GROUPS));
+    by.holds_all = saves_memory && planner->retry.is_second_plan;
     planner->retry.holds_rows |= saves_memory && !by.holds_all;
     return by.holds_all ? sdb__op_stream_group(planner, child, &by)
                         : plan_sorted_groups(planner, child, by);

@@ -89,7 +89,7 @@ static sdb_status compile_subquery(struct planner *planner, const struct expr *x
     select = sdb__select_copy(planner->p, x->select); /* it may be planned for others, too */
     TRY(planner->p->status);
     if (x->kind == EXPR_EXISTS) sdb__plan_exists(planner->p, select);
-    if (q->kind == EXPR_IN) sdb__select_ignore_order(select);
+    if (q->kind == EXPR_IN) select_ignore_order(select);
     q->is_single = x->kind == EXPR_SELECT && x->is_standard;
     if (q->kind != EXPR_IN && !q->is_single) limit_to_one_row(planner->p, select);
     TRY(planner->p->status);

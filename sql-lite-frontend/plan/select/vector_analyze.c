@@ -7,7 +7,6 @@
  * (plan_full_join.c, plan_asof.c). If a term turns out not to suit the pipeline, the engines are
  * chosen again, and that term is left to row operators.
  */
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/plan/plan_method.h"
 #include "sql-lite-frontend/plan/select/vector_planner.h"
 #include "sql-lite-frontend/legacy/resolve/stale_results.h"
@@ -27,11 +26,6 @@ static bool is_not_cte(void *context, struct source *source)
 {
     (void)context;
     return !source->with;
-}
-
-bool sdb__vector_keeps_join_order(const struct planner *planner, const struct select *core)
-{
-    return !core->order.count && legacy(planner->run->sql, LEGACY_JOIN_ROW_ORDER);
 }
 
 static bool may_write(const struct planner *planner)

@@ -174,8 +174,7 @@ static bool plan_search(struct typed_query *q, unsigned relation)
         asof->node = sdb__vector_compile(q, asof->expr);
         return asof->node != NULL;
     }
-    if (sdb__vector_keeps_join_order(q->planner, q->core) ||
-        !sdb__find_join_search(q->from, relation, ~relation_bit(relation), decides_matches, q,
+    if (!sdb__find_join_search(q->from, relation, ~relation_bit(relation), decides_matches, q,
                                &found))
         return true;
     q->relations[relation].search = search = sdb__plan_alloc(q->planner, 1, sizeof *search);

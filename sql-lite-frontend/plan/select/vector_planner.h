@@ -31,11 +31,6 @@ bool sdb__vector_plan_storage(struct typed_query *query);
 struct op *sdb__vector_results(struct typed_query *query, struct op *input,
                                const uint8_t *collations);
 
-/* ---- vector_analyze.c --------------------------------------------------------------------- */
-
-/* Whether the rows of its joins must come in the order that release 0.3.0 gave them. */
-bool sdb__vector_keeps_join_order(const struct planner *planner, const struct select *core);
-
 /* ---- vector_explain.c --------------------------------------------------------------------- */
 
 /* Adds a line to EXPLAIN that says why row operators do a part. Both strings must last. */

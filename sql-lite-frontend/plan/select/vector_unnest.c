@@ -100,7 +100,7 @@ static bool unnest_in(struct typed_query *q, const struct expr *x, bool is_negat
         return false;
     source = new_source(p, x->select, q->planner->next_source++, 1);
     if (!source) return true;
-    sdb__select_ignore_order(x->select);
+    select_ignore_order(x->select);
     column = new_column(p, source->number, 0);
     column->affinity = x->select->columns->own_affinity;
     column->collation = x->select->columns->own_collation;

@@ -520,7 +520,7 @@ START_TEST(correlated_subqueries_search_groups)
 }
 END_TEST
 
-START_TEST(a_visible_row_order_keeps_its_plan)
+START_TEST(a_join_whose_row_order_shows_is_vectorized)
 {
     static const char *const queries[] = {
         "SELECT body" F_DOC, "SELECT DISTINCT body" F_DOC,
@@ -535,7 +535,7 @@ START_TEST(a_visible_row_order_keeps_its_plan)
 
     fill_mixed_tables();
     for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
-        check_plan(queries[i], "ROW BY ROW SELECT: the row order of release 0.4.0");
+        check_plan(queries[i], "VECTOR HASH JOIN");
 }
 END_TEST
 
@@ -575,7 +575,7 @@ int main(void)
     tcase_add_test(mixed, a_constant_list_is_sorted_once_in_either_engine);
     tcase_add_test(mixed, a_module_gets_the_terms_that_it_needs);
     tcase_add_test(mixed, correlated_subqueries_search_groups);
-    tcase_add_test(mixed, a_visible_row_order_keeps_its_plan);
+    tcase_add_test(mixed, a_join_whose_row_order_shows_is_vectorized);
     tcase_add_test(mixed, pipelines_in_writes_see_the_earlier_writes);
     tcase_set_timeout(cases, 600);
     tcase_add_checked_fixture(cases, open_sides, close_sides);

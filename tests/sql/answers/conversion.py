@@ -72,7 +72,7 @@ def compare(db, name, query, before, findings):
 def check_conversion(seed, count, db, data, counts):
     if db.in_transaction:
         db.execute("COMMIT")
-    db.set(soft_heap_limit=0, disabled_optimizations="", row_order="stable")
+    db.set(soft_heap_limit=0, disabled_optimizations="")
     views = create_views(seed, count, db, data)
     before = {name: observe(db, name, query, max_rows=REFERENCE_ROWS_MAX, max_ms=REFERENCE_MS_MAX)
               for name, query in views.items()}

@@ -18,7 +18,6 @@ FAILURES = ("wrong", "error", "index lost")
 class Settings:
     memory: int = 0  # the default limit
     disabled: str = ""
-    row_order: str = "stable"
 
     def __str__(self):
         return "".join(f", {name} = {value}" for name, value in vars(self).items()
@@ -90,8 +89,7 @@ class Judge:
 
     def run_subject(self, text, settings, **limits):
         db, was_open = self.subject, self.subject.in_transaction
-        db.set(soft_heap_limit=settings.memory, disabled_optimizations=settings.disabled,
-               row_order=settings.row_order)
+        db.set(soft_heap_limit=settings.memory, disabled_optimizations=settings.disabled)
         outcome = run(db, render(text), **limits)
         if was_open and not db.in_transaction:
             db.set(soft_heap_limit=0, disabled_optimizations="")

@@ -30,8 +30,7 @@ def choose_settings(dice, data):
     memory = int(data.sizes["big"] * 2 ** dice.uniform(3, 8.5))
     disabled = ",".join(dice.sample(OPTIMIZATIONS, dice.choice([1, 1, 2, len(OPTIMIZATIONS)])))
     return Settings(memory=dice.choice([0, 0, memory]),
-                    disabled=dice.choice(["", "", "", disabled]),
-                    row_order=dice.choice(["stable", "stable", "any"]))
+                    disabled=dice.choice(["", "", "", disabled]))
 
 
 def check_statements(seed, options, judge, data, counts):

@@ -49,8 +49,6 @@ START_TEST(optimizations_are_disabled_by_name)
     ck_assert_uint_eq(rows_visited("SELECT count(*) FROM t WHERE id < 3", 2), 99);
     DO("PRAGMA disabled_optimizations = ''");
     ck_assert_uint_le(rows_visited("SELECT count(*) FROM t WHERE id < 3", 2), 3);
-    GIVES("PRAGMA row_order; PRAGMA row_order = any; PRAGMA row_order", "stable;any");
-    BALKS("PRAGMA row_order = none", "stable or any");
 }
 END_TEST
 
@@ -492,6 +490,18 @@ START_TEST(standardize_says_what_will_change)
 }
 END_TEST
 
+START_TEST(a_materialized_view_adds_the_rates_of_its_series)
+{
+    DO("CREATE TABLE s(time TIMESTAMP, firmware TEXT, n REAL) ENGINE = SERIES; INSERT INTO s "
+       "SELECT datetime('2024-01-01', value || ' minutes'), 'v' || (value / 5), value * 10 "
+       "FROM generate_series(0, 9)");
+    GIVES("SELECT increase(n, time), increase(n + 0, time) FROM s", "80.0|80.0");
+    GIVES("CREATE MATERIALIZED VIEW v REFRESH ON DEMAND AS SELECT increase(n, time) FROM s;"
+          "SELECT * FROM v", "80.0");
+    GIVES("REFRESH MATERIALIZED VIEW v; SELECT * FROM v", "80.0");
+}
+END_TEST
+
 /* ---- slow plans --------------------------------------------------------------------------- */
 
 enum { TABLE_ROWS = 3000, VISITS_PER_ROW_MAX = 30, UNION_VISITS_PER_ROW_MAX = 50 };
@@ -595,6 +605,7 @@ int main(void)
     tcase_add_test(cases, an_offset_returns_whole_large_values);
     tcase_add_test(cases, a_call_is_not_computed_for_rows_that_the_query_does_not_reach);
     tcase_add_test(cases, standardize_says_what_will_change);
+    tcase_add_test(cases, a_materialized_view_adds_the_rates_of_its_series);
     tcase_add_loop_test(cases, no_plan_runs_its_inner_side_for_each_row, 0, COUNT(linear_queries));
     tcase_add_loop_test(cases, a_range_search_of_a_union_is_linear, 0, COUNT(union_queries));
     suite_add_tcase(suite, cases);

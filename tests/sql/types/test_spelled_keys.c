@@ -149,8 +149,6 @@ static void fill(const struct kind *kind, const char *index, bool is_damaged)
            "(x'abcdefabcdef4abc8defabcdefabcdef', 0), (printf('%.100c', '-') || "
            "'ffffffffffffffffffffffffffffffff', 0)");
     if (kind->spell == spell_boolean) DO("INSERT INTO t VALUES (0, 0), (1, 0), (1.0, 0), (2, 0)");
-    /* Rows whose values cannot be ordered have to give an answer too. */
-    if (is_damaged) DO("PRAGMA compatibility = '0.3'");
 }
 
 static void check_query(const char *condition, const char *order)
