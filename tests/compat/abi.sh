@@ -1,13 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# abi.sh: libsdb and libsdb-sqlite3 keep the symbols, types and constants of each release, and the
-# comparison detects deliberate breaks. See README.md.
+# abi.sh: libsdb and libsdb-sqlite3 keep the symbols, types and constants of the latest release,
+# and the comparison detects deliberate breaks. See README.md.
 # shellcheck disable=SC1091,SC2154,SC2317
 . "${srcdir:-.}/tests/lib/tap.sh"
 slow_under_sanitizers
 compat=$top/tests/compat
 cc=$(sed -n 's/^CC = //p' "$build/Makefile")
 . "$compat/abi_lib.sh"
+. "$compat/release_lib.sh"
 
 if ! is_baseline_target; then
     types_skipped="the baselines describe x86-64 with glibc"
@@ -17,21 +18,33 @@ else
     types_skipped=
 fi
 
-# These compare with the release in $baseline.
+release=$(latest_release)
+baseline=$compat/releases/$release
+grep -v '^#' "$compat/removed.txt" >removed
+
+# kept FILE: prints the lines of a baseline that removed.txt does not name.
+kept()
+{
+    awk 'FILENAME == "removed" { removed[$1] } FILENAME != "removed" && !($1 in removed)' \
+        removed "$baseline/$1"
+}
+
 same_symbols()
 {
-    exported_symbols "$2" >symbols && none_missing "$baseline/$1.symbols" symbols
+    kept "$1.symbols" >expected && exported_symbols "$2" >symbols && none_missing expected symbols
 }
 
 same_types()
 {
-    xz -dc "$baseline/$1.abi.xz" >baseline.abi &&
-        compare_types "$1" "$2" "$baseline/$1.symbols" baseline.abi
+    sed "s/.*/'symbol_&'/" removed >removed_variables
+    xz -dc "$baseline/$1.abi.xz" | grep -vFf removed_variables >baseline.abi &&
+        kept "$1.symbols" >expected && compare_types "$1" "$2" expected baseline.abi
 }
 
 same_constants()
 {
-    describe_constants "$1" >values && none_missing "$baseline/libsdb.constants" values
+    kept libsdb.constants >expected && describe_constants "$1" >values &&
+        none_missing expected values
 }
 
 # holds NAME COMMAND...: like `ok`, and shows the command's report if it fails.
@@ -44,28 +57,31 @@ holds()
     [ "$status" -eq 0 ] || printf '%s\n' "$out" "$err" | sed 's/^/#   /'
 }
 
-for baseline in "$compat"/releases/*; do
-    release=${baseline##*/}
-    for library in libsdb libsdb-sqlite3; do
-        if [ -f "$build/.libs/$library.so" ]; then
-            holds "$library exports every symbol of $release" \
-                same_symbols "$library" "$build/.libs/$library.so"
-        else
-            skip "symbols of $library: this build has no shared library"
-        fi
-        if [ -z "$types_skipped" ]; then
-            holds "$library keeps the signatures and struct layouts of $release" \
-                same_types "$library" "$top"
-        else
-            skip "types of $library: $types_skipped"
-        fi
-    done
-    if $cc -dM -E -x c /dev/null | grep '__SIZEOF_SIZE_T__ 8' >/dev/null; then
-        holds "libsdb keeps the constants of $release" same_constants "$top"
+for library in libsdb libsdb-sqlite3; do
+    if [ -f "$build/.libs/$library.so" ]; then
+        holds "$library exports every symbol of $release" \
+            same_symbols "$library" "$build/.libs/$library.so"
     else
-        skip "constants: the baselines assume a 64-bit size_t"
+        skip "symbols of $library: this build has no shared library"
+    fi
+    if [ -z "$types_skipped" ]; then
+        holds "$library keeps the signatures and struct layouts of $release" \
+            same_types "$library" "$top"
+    else
+        skip "types of $library: $types_skipped"
     fi
 done
+if $cc -dM -E -x c /dev/null | grep '__SIZEOF_SIZE_T__ 8' >/dev/null; then
+    holds "libsdb keeps the constants of $release" same_constants "$top"
+else
+    skip "constants: the baselines assume a 64-bit size_t"
+fi
+
+while read -r name; do
+    ok "$name was part of $release" grep -qw "^$name" "$baseline"/*.symbols "$baseline"/*.constants
+    is "$(preprocess libsdb "$top" -dD | grep -w "$name")" "" "no header declares $name"
+    ok "the changelog names $name" grep -qw "$name" "$top/CHANGELOG.md"
+done <removed
 
 # ---- the comparison detects breaks ---------------------------------------------------------------
 
@@ -89,7 +105,7 @@ rejects()
     like "$status:$out$err" "[1-9]*:*$pattern*" "rejects $what"
 }
 
-grep -vx sdb_vacuum "$baseline/libsdb.symbols" | sed 's/.*/void &(void) {}/' >stub.c
+kept libsdb.symbols | grep -vx sdb_vacuum | sed 's/.*/void &(void) {}/' >stub.c
 $cc -shared -fPIC -nostdlib -o stub.so stub.c || exit 1
 rejects "a function that is no longer exported" sdb_vacuum same_symbols libsdb stub.so
 

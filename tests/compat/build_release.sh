@@ -3,8 +3,9 @@
 # build_release.sh VERSION FOLDER: builds a release of releases.txt from the git history, at -O0.
 #
 # FOLDER gets src (with the build in src/build), prefix (the installed files), sdb (the program),
-# and, if the release has those packages, python and node_modules. The file READY is written last,
+# and, for the latest release, its packages: python and node_modules. The file READY is written last,
 # and nothing is done if it exists.
+# shellcheck disable=SC1091
 set -eu
 unset MAKEFLAGS MFLAGS MAKELEVEL CFLAGS CPPFLAGS LDFLAGS srcdir builddir
 
@@ -18,7 +19,9 @@ fail()
 version=$1
 [ ! -e "$2/READY" ] || exit 0
 top=$(cd "$(dirname "$0")/../.." && pwd)
-commit=$(awk -v version="$version" '$1 == version { print $2 }' "$top/tests/compat/releases.txt")
+compat=$top/tests/compat
+. "$compat/release_lib.sh"
+commit=$(awk -v version="$version" '$1 == version { print $2 }' "$compat/releases.txt")
 [ -n "$commit" ] || fail "tests/compat/releases.txt does not list $version"
 if [ ! -e "$top/.git" ] || ! git -C "$top" cat-file -e "$commit^{commit}" 2>/dev/null; then
     fail "release $version is built from commit $commit, which $top lacks;" \
@@ -44,7 +47,7 @@ step autoreconf -i ..
 step ../configure --disable-tests --prefix="$folder/prefix" CFLAGS='-O0 -g0'
 step make -j"$(nproc)" install
 ln -s prefix/bin/sdb sdb
-if [ -d src/bindings ]; then
+if [ "$version" = "$(latest_release)" ]; then
     step make -j"$(nproc)" python-package node
     ln -s src/build/bindings/python/lib python
     ln -s src/build/bindings/node/node_modules node_modules

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# check_upgrade.sh: `make check-upgrade`. Builds each release in releases.dir, and then runs its own
-# tests on this build, a rolling upgrade from it, and the scripts of upgrade/. RELEASES can name
-# fewer versions. See README.md.
+# check_upgrade.sh: `make check-upgrade`. Builds each release in releases.dir, and then runs the
+# upgrade of a cluster and the scripts of upgrade/ with it. RELEASES can name fewer versions. See
+# README.md.
 # shellcheck disable=SC2154
 . "${srcdir:-.}/tests/lib/tap.sh"
 compat=$top/tests/compat
@@ -31,7 +31,7 @@ with_previous()
 }
 
 # shellcheck disable=SC2317
-rolling_upgrade()
+cluster_upgrade()
 {
     with_previous "$top/tests/services/cluster/operations/upgrade.sh" &&
         ! grep -q '# SKIP' "$log"
@@ -43,15 +43,12 @@ for version in $versions; do
         sh "$compat/build_release.sh" "$version" "$cache/$version" || done_testing
 done
 for version in $versions; do
-    passes "$version: its own tests pass on this build" "$version-tests" \
-        /usr/bin/python3 -B "$compat/old_tests.py" "$version" "$cache/$version/src" "$build" &&
-        tail -n 1 "$log" | sed 's/^/#   /'
     # Releases before 0.3.0 have no procedure for a rolling upgrade.
     if [ -f "$cache/$version/src/docs/cluster/operations.md" ]; then
-        passes "$version: a cluster is upgraded under load" "$version-rolling" rolling_upgrade
+        passes "$version: a cluster is upgraded, or its members are refused" "$version-cluster" \
+            cluster_upgrade
     fi
     for script in "$compat"/upgrade/*.sh; do
-        [ -f "$script" ] || continue
         passes "$version: upgrade/${script##*/}" "$version-${script##*/}" with_previous "$script" &&
             sed -n 's/^ok [0-9]* # SKIP/#   skipped:/p' "$log"
     done

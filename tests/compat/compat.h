@@ -18,6 +18,10 @@
 
 enum { MERGE_PREPEND = SDB_MERGE_USER, FILTER_KEYS = 200 };
 
+/* The keyspace whose keys are tuples, and their limits. */
+#define TUPLE_KEYSPACE "tuples"
+enum { TUPLE_FIELDS = 2, TUPLE_BYTES = 64 };
+
 #define MUST(call) compat_must((call), #call)
 
 static inline sdb_slice compat_text(const char *text) { return (sdb_slice){text, strlen(text)}; }

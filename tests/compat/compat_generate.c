@@ -15,6 +15,7 @@
 #include <unistd.h>
 #include <sdb/filter.h>
 #include <sdb/sequence.h>
+#include <sdb/tuple.h>
 
 #define CENTURY_MS (UINT64_C(36525) * 24 * 3600 * 1000)
 
@@ -151,6 +152,41 @@ static void create_dictionary_keyspace(sdb_db *db)
     MUST(sdb_keyspace_train(keyspace, 4096, SDB_TRAIN_REWRITE, NULL, NULL, NULL));
 }
 
+/* Each key has an ascending field and the same one descending. */
+static void put_tuples(sdb_keyspace *keyspace)
+{
+    static const sdb_tuple_field values[] = {
+        {.type = SDB_TUPLE_NULL},
+        {.type = SDB_TUPLE_INTEGER, .integer = INT64_MIN},
+        {.type = SDB_TUPLE_INTEGER, .integer = 0},
+        {.type = SDB_TUPLE_INTEGER, .integer = 1815},
+        {.type = SDB_TUPLE_REAL, .real = -2.25},
+        {.type = SDB_TUPLE_REAL, .real = 1e300},
+        {.type = SDB_TUPLE_TEXT, .bytes = {"\xc3\xa4\0z", 4}},
+        {.type = SDB_TUPLE_BYTES, .bytes = {"\0\xff", 2}}};
+
+    for (unsigned i = 0; i < sizeof values / sizeof *values; i++) {
+        sdb_tuple_field fields[TUPLE_FIELDS] = {values[i], values[i]};
+        char bytes[TUPLE_BYTES];
+        sdb_slice key = {bytes, 0};
+
+        fields[1].descending = true;
+        MUST(sdb_tuple_encode(fields, TUPLE_FIELDS, bytes, sizeof bytes, &key.size));
+        MUST(sdb_put(NULL, keyspace, key, row_key(i)));
+    }
+}
+
+/* These values are compressed, which sets feature bit 20. */
+static void put_compressed_values(sdb_db *db, unsigned seed)
+{
+    static const char *const names[] = {"lz4", "zstd", "lsm-leveled"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        MUST(sdb_put(NULL, compat_keyspace(db, names[i]), row_key(2000 + seed),
+                     pattern(LARGE_VALUE, seed)));
+    }
+}
+
 static void populate(sdb_db *db)
 {
     typedef sdb_keyspace_options options;
@@ -184,6 +220,8 @@ static void populate(sdb_db *db)
                                                  .compression = SDB_COMPRESSION_LZ4,
                                                  .ttl_ms = CENTURY_MS});
     create_dictionary_keyspace(db);
+    put_compressed_values(db, 0);
+    put_tuples(create(db, TUPLE_KEYSPACE, (options){0}));
     MUST(sdb_checkpoint(db));
 }
 
@@ -219,6 +257,7 @@ static void write_log_records(sdb_db *db)
     }
     put_rows(db, create(db, "created", options), 0, 20);
     put_rows(db, compat_keyspace(db, "dictionary"), 0, 50);
+    put_compressed_values(db, 1);
     merge_all(compat_keyspace(db, "counters"), 'a');
     advance_sequence(compat_keyspace(db, "counters"));
     MUST(sdb_keyspace_drop(compat_keyspace(db, "dropped")));

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <sdb/filter.h>
 #include <sdb/sql.h>
+#include <sdb/tuple.h>
 
 enum { SHOWN_BYTES = 24 };
 
@@ -87,6 +88,29 @@ static void check_lookup(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sd
         compat_fail(sdb_keyspace_name(keyspace), "a lookup and a scan return different values");
 }
 
+/* Prints the fields of a key, which must encode to the same bytes. change() adds a plain key. */
+static void print_tuple(FILE *out, sdb_slice key)
+{
+    sdb_tuple_field fields[TUPLE_FIELDS];
+    char strings[TUPLE_BYTES], encoded[TUPLE_BYTES];
+    size_t count = 0, size = 0;
+
+    if (key.size > TUPLE_BYTES) compat_fail(TUPLE_KEYSPACE, "a key is too long");
+    if (sdb_tuple_decode(key, strings, fields, TUPLE_FIELDS, &count) != SDB_OK) {
+        (void)fputs(" no tuple", out);
+        return;
+    }
+    for (const sdb_tuple_field *field = fields; field < fields + count; field++) {
+        (void)fprintf(out, " %s type=%d", field->descending ? "desc" : "asc", (int)field->type);
+        if (field->type == SDB_TUPLE_INTEGER) (void)fprintf(out, " %" PRId64, field->integer);
+        else if (field->type == SDB_TUPLE_REAL) (void)fprintf(out, " %.17g", field->real);
+        else if (field->type != SDB_TUPLE_NULL) print_bytes(out, field->bytes);
+    }
+    MUST(sdb_tuple_encode(fields, count, encoded, sizeof encoded, &size));
+    if (size != key.size || memcmp(encoded, key.data, size) != 0)
+        compat_fail(TUPLE_KEYSPACE, "a key now has another encoding");
+}
+
 static void list_keyspace(sdb_db *db, const char *scope, const char *name, FILE *out)
 {
     sdb_keyspace *keyspace = compat_keyspace(db, name);
@@ -110,6 +134,7 @@ static void list_keyspace(sdb_db *db, const char *scope, const char *name, FILE 
         (void)fprintf(out, "%s entry %s", scope, name);
         print_bytes(out, key);
         print_bytes(out, value);
+        if (strcmp(name, TUPLE_KEYSPACE) == 0) print_tuple(out, key);
         check_lookup(txn, keyspace, key, value);
         MUST(sdb_expiry_get(txn, keyspace, key, &expiry_ms));
         (void)fprintf(out, " expiry=%" PRIu64 "\n", expiry_ms);

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# corpus_python.sh: Python programs get the answers that the earlier releases gave. See README.md.
+# corpus_python.sh: Python programs get the answers that the latest release gave. See README.md.
 # shellcheck disable=SC2154
 . "${srcdir:-.}/tests/lib/tap.sh"
 . "$top/tests/compat/corpus_lib.sh"

@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# corpus_sqlite3.sh: the drop-in library answers as the earlier releases did. See README.md.
+# corpus_sqlite3.sh: the drop-in library answers as the latest release did. See README.md.
 # shellcheck disable=SC2154
 . "${srcdir:-.}/tests/lib/tap.sh"
 . "$top/tests/compat/corpus_lib.sh"

@@ -20,6 +20,14 @@ prints()
     return 1
 }
 
+# unpack ARCHIVE: continues in a new folder with its files, and sets $release.
+unpack()
+{
+    release=$(basename "$(dirname "$1")")
+    folder=$work/$release-$(basename "$1" .tar.xz)
+    mkdir "$folder" && cd "$folder" && tar -xJf "$1" || exit 1
+}
+
 # deep_check NAME WHEN
 deep_check()
 {
@@ -40,9 +48,7 @@ missing_libraries()
 }
 
 for archive in "$compat"/releases/*/files.tar.xz; do
-    release=$(basename "$(dirname "$archive")")
-    mkdir "$work/$release" && cd "$work/$release" && tar -xJf "$archive" || exit 1
-
+    unpack "$archive"
     ok "$release: the backup is restored and the dump is imported" derive_databases
     names=$databases
     if [ -f models.sdb ] && [ -n "$(missing_libraries)" ]; then
@@ -78,6 +84,28 @@ for archive in "$compat"/releases/*/files.tar.xz; do
     for name in *.filter; do
         ok "$release: $name gives the same answers" prints "$name.txt" "$tool" filter "$name"
     done
+done
+
+for archive in "$compat"/releases/*/tables.tar.xz; do
+    unpack "$archive"
+    for file in *.sdb; do
+        name=${file%.sdb}
+        deep_check "$name" "before it is opened"
+        ok "$release: $file has its rows before and after writes" \
+            prints "$name.txt" list_tables "$name"
+        deep_check "$name" "after the writes"
+    done
+done
+
+for archive in "$compat"/releases/*/jobs.tar.xz; do
+    unpack "$archive"
+    if ! grep -q '^FEATURES =.* jobs\b' "$build/Makefile"; then
+        skip "$release: this build has no scheduler"
+        continue
+    fi
+    ok "$release: the jobs are listed" prints jobs.txt list_jobs
+    ok "$release: the jobs run" prints jobs.changed.txt run_and_list_jobs
+    deep_check jobs "after the jobs have run"
 done
 
 mkdir "$work/staged" && cd "$work/staged" && tar -xJf "$compat/staged_log.tar.xz" || exit 1

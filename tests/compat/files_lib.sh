@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=sh disable=SC2154
-# files_lib.sh: the steps that record.sh and files.sh share. They work in the current folder.
+# files_lib.sh: the steps that files.sh and the record scripts share. They use the current folder.
 # The caller sets $compat (this folder), $tool (compat_tool) and $sdb (the shell).
 
 # Each has NAME.txt (its contents) and NAME.changed.txt (the result of `change_and_list`).
@@ -60,7 +60,7 @@ generate_histories()
 # Writes the stored files and their expected listings.
 generate_files()
 {
-    cp "$compat"/*.sql . && mkdir archive && generate_histories || return
+    cp "$compat"/*.sql . && rm jobs*.sql && mkdir archive && generate_histories || return
     for kind in clean crashed crashed-lz4 backup filters $model_databases; do
         "$tool" generate "$kind" || return
     done
@@ -86,4 +86,42 @@ record_changes()
         list "$name" | cmp - "$name.txt" && change_and_list "$name" >"$folder/$name.changed.txt" ||
             exit
     done
+)
+
+# list_tables NAME: prints the rows of each statement in NAME.sql, in sorted order.
+list_tables()
+{
+    "$sdb" "$1.sdb" <"$1.sql" >listing || return
+    awk '/^statement / { number = $2; next } { print number, $0 }' listing | LC_ALL=C sort
+}
+
+list_jobs()
+{
+    "$sdb" jobs.sdb <jobs_queries.sql
+}
+
+# Makes every job due. `sdb jobs work` runs all but the HTTP job.
+run_and_list_jobs()
+{
+    "$sdb" jobs.sdb "SELECT job_run_now(name) FROM job_list()" >/dev/null &&
+        "$sdb" jobs work jobs.sdb >worked 2>&1 && list_jobs
+}
+
+# pack ARCHIVE: stores the current folder there. An existing archive is never replaced.
+pack()
+{
+    [ ! -e "$1" ] || { echo "$1 exists" >&2 && return 1; }
+    tar --sort=name --owner=0 --group=0 --numeric-owner --mtime=@0 -cf ../packed.tar . &&
+        xz --lzma2=preset=9e,dict=16MiB -c ../packed.tar >"$1"
+}
+
+# record_tables RECORDING ARCHIVE: stores the databases of a corpus, with the answers of $sdb.
+record_tables()
+(
+    mkdir tables && cd tables && python3 -B "$compat/corpus/stored_tables.py" "$1" &&
+        cp -R . ../copies || exit
+    for name in *.sdb; do
+        (cd ../copies && list_tables "${name%.sdb}") >"${name%.sdb}.txt" || exit
+    done
+    pack "$2"
 )

@@ -100,5 +100,19 @@ CREATE TABLE waves(time TIMESTAMP, site TEXT, heights INT[], PRIMARY KEY(site, t
 INSERT INTO waves VALUES('2024-01-31 10:00:00', 'pier', [1, 2]);
 PRAGMA dialect = sqlite;
 
+-- From 0.6.0 on. Feature bit 19: an index that reads JSON by its shape. Feature bit 21: a view that
+-- records its input rows, and partial indexes with locators and marks.
+PRAGMA dialect = standard;
+CREATE TABLE visits(id INT PRIMARY KEY, who /* sdb:shape STRUCT(name TEXT, age BIGINT) */ JSON);
+CREATE INDEX visits_age ON visits((who.age));
+CREATE VIEW adult_visits AS SELECT id, who.name AS name FROM visits WHERE who.age > 20;
+INSERT INTO visits VALUES(1, '{"name": "Ann", "age": 34}'), (2, '{"name": "Bob"}');
+PRAGMA dialect = sqlite;
+CREATE TABLE angles(id INTEGER PRIMARY KEY, x REAL, geom geometry);
+CREATE INDEX angles_cos ON angles(cos(x)) WHERE sin(x) > 0.1;
+CREATE INDEX angles_geom ON angles USING spatial(ST_Centroid(geom)) WHERE sin(x) > 0.1;
+CREATE MATERIALIZED VIEW cosines AS SELECT cos(x) AS c, count(*) AS n FROM angles GROUP BY 1;
+INSERT INTO angles VALUES(1, 1, ST_Point(1, 1)), (2, 1, ST_Point(2, 2)), (3, 4, ST_Point(3, 3));
+
 -- Moves the new rows of column and series tables into their compact formats.
 VACUUM;

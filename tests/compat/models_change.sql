@@ -23,6 +23,11 @@ DELETE FROM orders WHERE id = 2;
 INSERT INTO orders(doc, total) VALUES('{"n": 3}', 1.005);
 INSERT INTO stops VALUES('Sud', ST_Point(3, 4));
 
+-- From 0.6.0 on.
+UPDATE visits SET who = '{"name": "Bob", "age": 61}' WHERE id = 2;
+DELETE FROM angles WHERE id = 1;
+UPDATE angles SET x = 0.5 WHERE id = 3;
+
 -- Each of these violates a stored constraint.
 INSERT INTO typed(id, clock) VALUES(9, 'never');
 INSERT INTO readings VALUES('2024-01-31 11:00:00.000', NULL, 9);

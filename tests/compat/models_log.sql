@@ -16,3 +16,5 @@ INSERT INTO readings VALUES('2024-01-31 12:00:00.10', NULL, 3);
 PRAGMA dialect = standard;
 INSERT INTO posts(score, tags) VALUES(2, ['log']);
 PRAGMA dialect = sqlite;
+INSERT INTO visits VALUES(3, '{"age": 17}');
+INSERT INTO angles VALUES(4, 2, ST_Point(4, 4));

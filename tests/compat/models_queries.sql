@@ -37,3 +37,9 @@ SELECT id FROM prices WHERE price > 5 ORDER BY price;
 SELECT id, iif(id = 2, NULL, n), total, total * 3 FROM orders ORDER BY id;
 SELECT name, ST_AsText(geom) FROM stops ORDER BY name;
 SELECT * FROM waves ORDER BY time;
+SELECT * FROM visits ORDER BY id;
+SELECT id FROM angles INDEXED BY angles_cos WHERE sin(x) > 0.1 AND cos(x) > 0 ORDER BY id;
+SELECT id FROM angles
+    WHERE sin(x) > 0.1 AND ST_DWithin(ST_Centroid(geom), ST_Point(0, 0), 5) ORDER BY id;
+SELECT round(c, 3), n FROM cosines ORDER BY 1;
+SELECT * FROM adult_visits ORDER BY id;

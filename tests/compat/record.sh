@@ -48,7 +48,6 @@ tool=$work/compat_tool
 $cc -I"$prefix/include" -iquote "$compat/../.." -o "$tool" "$compat"/compat_*.c \
     -L"$prefix/lib" -lsdb || fail "cannot compile compat_tool against the release"
 (cd files && generate_files && record_changes) || fail "cannot write the files"
-(cd files && tar --sort=name --owner=0 --group=0 --numeric-owner --mtime=@0 -cf ../files.tar .) &&
-    xz --lzma2=preset=9e,dict=16MiB -c files.tar >result/files.tar.xz || exit 1
+(cd files && pack ../result/files.tar.xz) || exit 1
 
 mkdir -p "$compat/releases" && cp -R result "$target" && echo "written: $target"

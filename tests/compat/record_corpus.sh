@@ -1,13 +1,17 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# record_corpus.sh VERSION FOLDER: records what a release answers to the scripts that
-# releases/VERSION lacks. build_release.sh has built it in FOLDER. See README.md.
+# record_corpus.sh FOLDER: records the latest release's answers to the corpus, and the databases
+# that it writes for it. build_release.sh has built it in FOLDER. See README.md.
+# shellcheck disable=SC1091
 set -eu
-[ $# -eq 2 ] || { echo "usage: record_corpus.sh VERSION FOLDER" >&2; exit 2; }
-version=$1
+[ $# -eq 1 ] || { echo "usage: record_corpus.sh FOLDER" >&2; exit 2; }
 compat=$(cd "$(dirname "$0")" && pwd)
 top=$compat/../..
-folder=$(cd "$2" && pwd)
+folder=$(cd "$1" && pwd)
+sdb=$folder/sdb
+. "$compat/release_lib.sh"
+target=$compat/releases/$(latest_release)
+. "$compat/files_lib.sh"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
@@ -21,10 +25,11 @@ trap 'rm -rf "$work"' EXIT
 # record LANGUAGE PATH
 record()
 {
-    python3 -B "$compat/corpus/corpus.py" --record "$version" --sdb "$folder/sdb" "$@"
+    python3 -B "$compat/corpus/corpus.py" --record --sdb "$sdb" "$@"
 }
 
 record sql "$work/sql_runner"
+(cd "$work" && record_tables "$target/corpus-sql.jsonl.xz" "$target/tables.tar.xz")
 record sqlite3 "$work/driver"
 record python "$folder/python"
 record node "$folder/node_modules"

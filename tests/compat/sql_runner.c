@@ -2,8 +2,8 @@
 /*
  * sql_runner.c: runs the SQL of the corpus on corpus.sdb, and prints what each statement answers.
  *
- * It is also compiled against earlier releases, so it may use only what 0.4.0 has. The count of
- * visited rows is its only use of an internal header.
+ * It is also compiled against the release that is recorded. The count of visited rows is its only
+ * use of an internal header.
  *
  * The first character of an input line is a command, and the rest is its argument:
  *     n  iINTEGER  rREAL  tTEXT  bHEX   set the next parameter of the next statement
@@ -185,8 +185,7 @@ static void run_line(sdb_db *db, sdb_sql *sql, const char *line)
     }
 }
 
-/* sql_runner [SQL]: the argument sets the connection up. */
-int main(int argc, char **argv)
+int main(void)
 {
     sdb_options options = SDB_OPTIONS_INIT;
     sdb_db *db;
@@ -198,7 +197,6 @@ int main(int argc, char **argv)
     options.scan_threads = 1; /* only the rows of the connection's thread are counted */
     require(sdb_open("corpus.sdb", &options, &db) == SDB_OK, "open the database");
     require(sdb_sql_open(db, NULL, &sql) == SDB_OK, "connect");
-    if (argc > 1) require(sdb_sql_exec(sql, argv[1], NULL, NULL) == SDB_OK, "set up");
     while (getline(&line, &capacity, stdin) > 0) {
         line[strcspn(line, "\n")] = 0;
         run_line(db, sql, line);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads differences.txt and contradictions.txt, and checks differences against their entries."""
+"""Reads differences.txt, and checks its entries against the changelog and a replay."""
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -7,9 +7,7 @@ from pathlib import Path
 
 from comparison import Difference
 
-WRONG_RESULT, ERROR, NEEDS_SETTING = "was a wrong result", "was an error", "needs the setting"
-REASONS = {"differences.txt": [WRONG_RESULT, ERROR], "contradictions.txt": [NEEDS_SETTING]}
-HEADING = re.compile(r"(sql|sqlite3|python|node) (\d+\.\d+\.\d+), (\d{1,9}) steps?: (.*)")
+HEADING = re.compile(r"(sql|sqlite3|python|node), (\d{1,9}) steps?: (\S.*)")
 PATTERN = re.compile(r"(?:[^{}\s]|\{[^{}\s]*\})+")
 
 
@@ -24,27 +22,14 @@ def compile_pattern(pattern: str) -> re.Pattern[str]:
 class Entry:
     place: str
     language: str
-    release: str
     count: int
-    reason: str
-    explanation: str = ""
+    quote: str  # from the changelog
     patterns: dict[str, re.Pattern[str]] = field(default_factory=dict)
     used_patterns: set[str] = field(default_factory=set)
     steps: set[tuple[str, int]] = field(default_factory=set)
 
-    def can_explain(self, difference: Difference) -> bool:
-        if difference.release != self.release:
-            return False
-        if self.reason == NEEDS_SETTING:
-            return difference.is_inherited
-        if difference.is_only_slower:
-            return False
-        # After an error that no longer happens, the rest of the case differs too.
-        had_error = any(step.answer.error for step in difference.steps[:difference.number + 1])
-        return had_error or self.reason == WRONG_RESULT
-
     def take(self, difference: Difference) -> bool:
-        if not self.can_explain(difference):
+        if difference.is_only_slower:
             return False
         used = {text for text, regex in self.patterns.items() if regex.fullmatch(difference.case)}
         if used:
@@ -52,10 +37,7 @@ class Entry:
             self.steps.add((difference.case, difference.number))
         return bool(used)
 
-    def problems(self, unchanged_case: str = "") -> list[str]:
-        if unchanged_case and len(self.steps) < self.count and any(
-                regex.fullmatch(unchanged_case) for regex in self.patterns.values()):
-            return []
+    def problems(self) -> list[str]:
         found = [f"{self.place}: nothing differs in {pattern}"
                  for pattern in self.patterns if pattern not in self.used_patterns]
         if len(self.steps) != self.count:
@@ -63,30 +45,30 @@ class Entry:
         return found
 
 
-def parse(text: str, file_name: str) -> list[Entry]:
+def parse(text: str, changelog: str) -> list[Entry]:
     entries: list[Entry] = []
     for number, line in enumerate(text.split("\n"), 1):
-        place, heading = f"{file_name}:{number}", HEADING.fullmatch(line)
+        place = f"differences.txt:{number}"
         if not line.strip() or line.startswith("#"):
             continue
-        if heading and heading[4] in REASONS[file_name]:
-            entries.append(Entry(place, heading[1], heading[2], int(heading[3]), heading[4]))
+        if heading := HEADING.fullmatch(line):
+            entries.append(Entry(place, heading[1], int(heading[2]), heading[3]))
         elif entries and line.startswith("    ") and PATTERN.fullmatch(line[4:]):
             entries[-1].patterns[line[4:]] = compile_pattern(line[4:])
-        elif entries and re.match(r"  \S", line):
-            entries[-1].explanation += line[1:]
         else:
-            raise ValueError(f"{place}: expected a heading that ends in "
-                             f"{' or '.join(REASONS[file_name])}, an explanation or a pattern")
+            raise ValueError(f"{place}: expected a heading or a pattern")
     for entry in entries:
-        if not entry.explanation or not entry.patterns:
-            raise ValueError(f"{entry.place}: an entry needs an explanation and a pattern")
+        if not entry.patterns:
+            raise ValueError(f"{entry.place}: an entry needs a pattern")
+        if (count := changelog.count(entry.quote)) != 1:
+            raise ValueError(f"{entry.place}: the changelog has this text {count} times instead of "
+                             f"once: {entry.quote}")
     return entries
 
 
-def load(folder: Path, language: str) -> list[Entry]:
-    return [entry for name in REASONS for entry in parse((folder / name).read_text("utf-8"), name)
-            if entry.language == language]
+def load(folder: Path) -> list[Entry]:
+    return parse((folder / "differences.txt").read_text("utf-8"),
+                 (folder.parents[1] / "CHANGELOG.md").read_text("utf-8"))
 
 
 def unlisted(entries: list[Entry], differences: Iterable[Difference]) -> list[Difference]:

@@ -171,6 +171,15 @@ rows('SELECT vector_extract(?)', new Uint8Array(Float32Array.of(3, 4).buffer))
 db.exec(`COPY (SELECT DATE '2024-01-31' AS day, json_array(1, 2) AS tags) TO 'a.jsonl'`)
 rows(`SELECT * FROM 'a.jsonl'`)
 connect('app.sdb', { fileAccess: false }).prepare(`SELECT * FROM 'a.jsonl'`)
+## tuple-keys
+key = Database.encodeTuple(['ann', new Database.Descending(9), 1.5, null])
+Database.decodeTuple(key)
+Database.encodeTuple([NaN])
+## jobs
+db.exec('CREATE TABLE done(payload)')
+void db.jobs.schedule('now', { sql: 'INSERT INTO done VALUES (:payload)', payload: { id: 7 } })
+db.jobs.work({}).then(() => db.jobs.list().map(job => [job.name, job.state]))
+rows('SELECT * FROM done')
 """
 
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// node_runner.js FOLDER COMPATIBILITY: runs programs on the package in FOLDER.
+// node_runner.js FOLDER: runs programs on the package in FOLDER.
 //
 // The input and output are those of python_runner.py. A step is an expression, whose promise is
 // awaited. Each program starts in an empty folder, with `Database`, `rows`, and `connect`, which
@@ -10,7 +10,7 @@ const path = require('path');
 const util = require('util');
 const vm = require('vm');
 
-const [folder, compatibility] = process.argv.slice(2);
+const folder = process.argv[2];
 const Database = require(path.join(folder, 'sdb'));
 
 /**
@@ -50,8 +50,7 @@ async function runProgram(steps) {
   const earlier = new Set(Object.keys(global));
   const connections = [];
   const connect = (file = 'app.sdb', options = {}) => {
-    const setting = compatibility ? { compatibility } : {};
-    connections.push(new Database(file, { timeout: 50, ...setting, ...options }));
+    connections.push(new Database(file, { timeout: 50, ...options }));
     return connections[connections.length - 1];
   };
   const rows = (sql, ...parameters) => global.db.prepare(sql).raw().all(...parameters);

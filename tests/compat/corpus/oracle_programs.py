@@ -81,10 +81,7 @@ class StepList(list[Step]):
     """Stands for the connection in which the oracle of plans creates its sources."""
 
     def execute(self, text: str, parameters: Sequence[Parameter] = ()) -> None:
-        # Release 0.4.0 has no indexes on materialized views.
-        if not text.startswith(tuple(f"CREATE INDEX ON {view}"
-                                     for view in ("kept", "stored", "grouped"))):
-            self.append(Step(" ".join(text.split()), parameters))
+        self.append(Step(" ".join(text.split()), parameters))
 
 
 def plan_script(dialect: str) -> Script:
@@ -114,6 +111,6 @@ def drop_in_scripts() -> Iterator[Script]:
     for seed in WRITE_SEEDS:
         features = programs.choose_features(seed, set(), {"large", "two-connections"})
         _path, *steps = programs.Program(seed, features).generate()
-        script = Script(f"random-write/{seed}", since="0.5.0")
+        script = Script(f"random-write/{seed}")
         script.add("all", [template.driver_line(step, True) for step in steps])
         yield script

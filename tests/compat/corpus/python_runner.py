@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""python_runner.py FOLDER COMPATIBILITY: runs programs on the package in FOLDER.
+"""python_runner.py FOLDER: runs programs on the package in FOLDER.
 
 The input is a JSON array of programs, each an array of steps. For each step, it prints a JSON line
 with the value (or the class of the exception) and the whole error. Each program starts in an empty
@@ -37,11 +37,11 @@ def answer(step: str, names: dict[str, Any]) -> tuple[str, str]:
         return type(error).__name__, f"{type(error).__name__}: {error}"
 
 
-def run_program(steps: list[str], sdb: Any, options: dict[str, str]) -> None:
+def run_program(steps: list[str], sdb: Any) -> None:
     connections = []
 
     def connect(path: str = "app.sdb", **more: Any) -> Any:
-        connections.append(sdb.connect(path, **{"timeout": 0.05, **options, **more}))
+        connections.append(sdb.connect(path, **{"timeout": 0.05, **more}))
         return connections[-1]
 
     names = {"sdb": sdb, "connect": connect}
@@ -54,7 +54,7 @@ def run_program(steps: list[str], sdb: Any, options: dict[str, str]) -> None:
 
 
 def main() -> None:
-    folder, compatibility = sys.argv[1:]
+    folder = sys.argv[1]
     sys.path.insert(0, folder)
     sdb = importlib.import_module("sdb")
     assert str(sdb.__file__).startswith(folder), f"{folder} has no package sdb"
@@ -62,7 +62,7 @@ def main() -> None:
     for number, steps in enumerate(json.load(sys.stdin)):
         os.mkdir(str(number))
         with contextlib.chdir(str(number)):
-            run_program(steps, sdb, {"compatibility": compatibility} if compatibility else {})
+            run_program(steps, sdb)
 
 
 if __name__ == "__main__":

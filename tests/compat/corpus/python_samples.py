@@ -254,4 +254,15 @@ rows("SELECT type FROM pragma_table_info('u')")
 ## table-named-like-variable
 sales = [1, 2]
 rows("SELECT * FROM sales")
+## tuple-keys
+key = sdb.encode_tuple(("ann", sdb.Descending(9), 1.5, None, b"a"))
+key, sdb.decode_tuple(key)
+sdb.encode_tuple([float("nan")])
+## jobs
+rows("CREATE TABLE done(payload)")
+_ = db.jobs.schedule("now", sql="INSERT INTO done VALUES (:payload)", payload={"id": 7})
+_ = db.jobs.schedule("nightly", cron="0 3 * * *", callback="absent"), db.jobs.pause("nightly")
+_ = db.jobs.work({})
+[(job.name, job.state) for job in db.jobs.list()], rows("SELECT * FROM done")
+db.jobs.delete("nightly"), db.jobs.get("nightly")
 """

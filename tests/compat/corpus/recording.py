@@ -7,8 +7,8 @@ script may leave changes for the others, so a difference in one case does not sp
 
 A recording contains the steps too, and so stays valid when the generators change.
 """
+import base64
 import dataclasses
-import hashlib
 import json
 import lzma
 from collections.abc import Iterable, Sequence
@@ -62,19 +62,14 @@ class Script:
     stored: list[str] = field(default_factory=list)
     database: str = ""  # that file, compressed with xz, in Base64
     is_one_program: bool = False  # in a package, its cases share their variables and connections
-    since: str = ""  # the first release that has its features
 
     def add(self, name: str, steps: Iterable[str | Step], rolls_back: bool = False) -> None:
         assert " " not in name, name
         listed = [Step(step) if isinstance(step, str) else step for step in steps]
         self.cases.append(Case(f"{self.name}/{name}", listed, rolls_back))
 
-    def digest(self) -> str:
-        """Identifies what a run does, whatever the answers are."""
-        cases = [(case.name, case.rolls_back, [(step.text, step.parameters) for step in case.steps])
-                 for case in self.cases]
-        inputs = [self.files, self.database, self.is_one_program, cases]
-        return hashlib.sha256(json.dumps(inputs).encode()).hexdigest()
+    def database_bytes(self) -> bytes:
+        return lzma.decompress(base64.b64decode(self.database))
 
 
 def count_steps(scripts: Iterable[Script]) -> int:

@@ -30,10 +30,6 @@ class Target:
     language: str
     path: Path  # sql_runner, the drop-in library's driver, or the folder that contains the package
     program: Path | None = None  # sdb, for the commands of SQL scripts
-    compatibility: str = ""
-
-    def setup(self) -> list[str]:
-        return [f"PRAGMA compatibility = '{self.compatibility}'"] if self.compatibility else []
 
 
 def shortened(text: str) -> str:
@@ -121,7 +117,7 @@ def run_statements(target: Target, steps: list[Step | None], folder: Path) -> No
     commands = [line for step in steps for line in (
         [*map(parameter_line, step.parameters), "s" + step.text] if step else ["z"])]
     assert not any("\n" in line for line in commands)
-    done = run_process([str(target.path), *target.setup()], "\n".join(commands) + "\n", folder)
+    done = run_process([str(target.path)], "\n".join(commands) + "\n", folder)
     lines = iter(done.stdout.split("\n")[:-1])
     answer_steps(done, filter(None, steps), lambda step: read_sql_answer(step, lines))
 
@@ -131,8 +127,6 @@ def run_command(target: Target, step: Step, folder: Path) -> None:
     assert target.program, "the script needs the program sdb"
     words = shlex.split(step.text)[1:]
     is_shell = words[0] not in ("import", "export")
-    if target.compatibility:
-        words[not is_shell:not is_shell] = ["--compatibility", target.compatibility]
     done = run_process([str(target.program), *words], "", folder)
     if done.returncode not in (0, 1, 2):
         raise RuntimeError(f"exit status {done.returncode} of: {step}\n{done.stderr}")
@@ -161,11 +155,7 @@ def run_sql(target: Target, cases: list[Case], folder: Path) -> None:
 
 def run_drop_in(target: Target, cases: list[Case], folder: Path) -> None:
     """Each case is a program of the driver, on a new file."""
-    programs = []
-    for case in cases:
-        programs.append([*map(Step, target.setup())])
-        for step in case.steps:
-            programs[-1] += [step, *map(Step, target.setup() * (step.text == REOPEN))]
+    programs = [case.steps for case in cases]
     text = "".join("\n".join([f"{number}.sdb", *(step.text for step in steps)]) + "\0"
                    for number, steps in enumerate(programs))
     done = run_process([str(target.path)], text, folder)
@@ -176,7 +166,7 @@ def run_drop_in(target: Target, cases: list[Case], folder: Path) -> None:
 def run_package(target: Target, programs: list[list[Step]], folder: Path) -> None:
     command = {"python": [sys.executable, "-B", str(HERE / "python_runner.py")],
                "node": [os.environ.get("NODE", "node"), str(HERE / "node_runner.js")]}
-    done = run_process([*command[target.language], str(target.path), target.compatibility],
+    done = run_process([*command[target.language], str(target.path)],
                        json.dumps([[step.text for step in steps] for steps in programs]), folder)
     lines = iter(done.stdout.split("\n")[:-1])
     answer_steps(done, itertools.chain(*programs), lambda _: read_program_answer(lines))
@@ -188,7 +178,7 @@ def folder_of(script: Script) -> Iterator[Path]:
         for name, text in script.files.items():
             Path(folder, name).write_text(text, encoding="utf-8")
         if script.database:
-            Path(folder, DATABASE).write_bytes(lzma.decompress(base64.b64decode(script.database)))
+            Path(folder, DATABASE).write_bytes(script.database_bytes())
         try:
             yield Path(folder)
         except RuntimeError as error:

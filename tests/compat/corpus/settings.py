@@ -61,11 +61,10 @@ synchronous: FULL
 temp_store: MEMORY
 threads: 2
 wal_autocheckpoint: 100
-compatibility: '0.3'
+loading_dump: ON
 """)
 # The last digits depend on the size of the cache's own structures.
 READS = {"cache_size": "SELECT cache_size / 10000 AS size FROM pragma_cache_size"}
-SINCE = dict.fromkeys(["write_order", "fp_digits", "inline_values", "compatibility"], "0.5.0")
 
 
 def scripts_with(other_order: str) -> Iterator[Script]:
@@ -75,14 +74,10 @@ def scripts_with(other_order: str) -> Iterator[Script]:
         trial = ["BEGIN", *statements, "ROLLBACK"] if statements else []
         read = READS.get(name, f"PRAGMA {name}")
         before = ["PRAGMA foreign_keys = ON"] * (name == "defer_foreign_keys")
-        script = Script(f"setting/{name}", since=SINCE.get(name, ""))
+        script = Script(f"setting/{name}")
         script.add("values", [*SCHEMA * bool(statements), *before, read, *trial,
                               f"PRAGMA {name} = {value}", read, *trial, REOPEN, read])
         yield script
-        if name in SINCE and statements:
-            earlier = Script(f"default/{name}")
-            earlier.add("effect", [*SCHEMA, *statements])
-            yield earlier
 
 
 def sql_scripts() -> Iterator[Script]:

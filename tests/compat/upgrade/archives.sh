@@ -1,7 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# archives.sh: log archives that this build and the release $SDB_PREVIOUS write and read.
+# archives.sh: this build restores the log archives of the release $SDB_PREVIOUS, and shares an
+# archive with the latest release.
 . "${srcdir:-.}/tests/lib/tap.sh"
+compat=$top/tests/compat
+. "$compat/release_lib.sh"
 
 old=${SDB_PREVIOUS:?the sdb program of a release}
 version=${SDB_PREVIOUS_VERSION:?its version}
@@ -74,10 +77,13 @@ restore_last
 is "$status:$keys" "0:a b c d e" "and across a restore by $version"
 put "$sdb" f --archive archive
 restore_last
-mv r.sdb app.sdb
-put "$old" g --archive archive
-restore_last
-is "$status:$keys" "0:a b c d e f g" "and across one by this build, with both as writers"
+is "$status:$keys" "0:a b c d e f" "and after a write by this build"
+if [ "$version" = "$(latest_release)" ]; then
+    mv r.sdb app.sdb
+    put "$old" g --archive archive
+    restore_last
+    is "$status:$keys" "0:a b c d e f g" "and across a restore by this build, with both as writers"
+fi
 
 scene old-branch
 start "$old"
@@ -107,10 +113,10 @@ start "$old"
 "$old" kv put staging.sdb k s x --archive archive
 restore "$sdb"
 like "$status:$keys:$err" "1::*written by a copy*" "a staging copy of $version is not followed"
-restore "$sdb" --compatibility 0.4.0
-is "$status:$keys" "0:a b c" "and lenient_restore gives its original"
 run "$sdb" archive list archive
-like "$status:$out" "0:* 1-4 * 5-5 *" "both are listed"
+like "$status:$out" "0:* 1-4 * 5-5 *" "it is listed with its original"
+restore "$sdb" --history "$(echo "$out" | awk '/ 1-4 / { print $1 }')"
+is "$status:$keys" "0:a b c" "which --history restores"
 
 scene upgraded
 start "$old"
@@ -134,28 +140,16 @@ if [ "$status" != 0 ]; then
 fi
 is "$status:$keys" "0:a b c" "another database that was restored to the same commit is not followed"
 
+[ "$version" = "$(latest_release)" ] || done_testing
+
 scene new-archive
 start "$sdb"
 restore "$old"
-is "$status:$keys" "0:a b c" "$version restores an archive that needs nothing new"
+is "$status:$keys" "0:a b c" "$version restores an archive of this build"
 put "$old" d
 is "$("$old" kv count app.sdb k)" 4 "and writes to a file that remembers its archive"
-
-# The rest needs a release that does not use the remembered archive.
-case $version in
-0.[34].*) ;;
-*)
-    restore "$sdb"
-    is "$status:$keys" "0:a b c d" "which gets that write"
-    done_testing
-    ;;
-esac
 restore "$sdb"
-like "$status:$keys:$err" "1::*gap after commit 4*not archived*" "that write is missed at the end"
-put "$sdb" e
-rm app.sdb
-restore "$sdb"
-like "$status:$keys:$err" "1::*gap after commit 4*commit 6*" "and before a later writer"
+is "$status:$keys" "0:a b c d" "which gets that write"
 
 scene recovered-by-the-release
 start "$sdb"
@@ -163,37 +157,10 @@ start "$sdb"
 (printf 'put k d x\n.shell kill -9 $PPID\n' | "$sdb" app.sdb) 2>/dev/null
 restore "$sdb"
 like "$status:$err" "1:*has crashed*" "the log of a crashed writer is missed"
+restore "$sdb" --partial
+is "$status:$keys" "0:a b c" "--partial restores the commits before it"
 "$old" checkpoint app.sdb --archive archive >/dev/null 2>&1
 rm app.sdb
 restore "$sdb"
 is "$status:$keys" "0:a b c d" "until $version has recovered it"
-
-scene recovered-without-the-archive
-start "$sdb"
-# shellcheck disable=SC2016 # the shell of .shell expands it
-(printf 'put k d x\n.shell kill -9 $PPID\n' | "$sdb" app.sdb) 2>/dev/null
-"$old" checkpoint app.sdb >/dev/null 2>&1
-restore "$sdb"
-like "$status:$err" "1:*without the archive*new backup*" "a log that $version has dropped is lost"
-
-scene unarchived-branch
-start "$sdb"
-replace "$sdb" --archive archive --until commit:3
-put "$old" d
-put "$old" e
-restore "$sdb"
-like "$status:$err" "1:*may have undone*" "a branch that only $version has written is reported"
-
-scene features
-"$sdb" app.sdb --archive archive "CREATE TABLE t(a)"
-"$sdb" backup app.sdb base.sdb >/dev/null
-"$sdb" app.sdb "CREATE TABLE e(at TIMESTAMP) STRICT; CREATE INDEX e_at ON e(at);
-    INSERT INTO e VALUES ('2026-01-02 03:04:05')"
-run "$old" restore base.sdb r.sdb --archive archive
-like "$status:$err" "1:*newer log format*" "$version refuses a log that adds a feature"
-"$sdb" restore base.sdb r.sdb --archive archive >/dev/null
-run "$old" app.sdb --readonly "SELECT count(*) FROM e"
-original=$status
-run "$old" r.sdb --readonly "SELECT count(*) FROM e"
-is "$status" "$original" "and opens the restored file only if it opens the original"
 done_testing
