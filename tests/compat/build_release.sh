@@ -3,8 +3,8 @@
 # build_release.sh VERSION FOLDER: builds a release of releases.txt from the git history, at -O0.
 #
 # FOLDER gets src (with the build in src/build), prefix (the installed files), sdb (the program),
-# and, for the latest release, its packages: python and node_modules. The file READY is written last,
-# and nothing is done if it exists.
+# and, for the latest release, its packages: python and node_modules. The file READY is written
+# last, and nothing is done if it exists.
 # shellcheck disable=SC1091
 set -eu
 unset MAKEFLAGS MFLAGS MAKELEVEL CFLAGS CPPFLAGS LDFLAGS srcdir builddir
