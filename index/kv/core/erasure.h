@@ -41,13 +41,13 @@ enum erasure_delay {
     DELAY_MEMORY,
     DELAY_WRITE,
     DELAY_UNSCRUBBED,
-    DELAY_OLD_OWNER,
+    DELAY_RESERVED, /* an owner sends these numbers to its guests */
     DELAY_SPACE,
     DELAY_DICTIONARY,
     DELAY_KINDS
 };
 
-/* What a guest asks the owner to run (ADMIN_ERASE). Release 0.5.0 takes the third as the second. */
+/* What a guest asks the owner to run (ADMIN_ERASE). */
 enum erasure_run { RUN_NOTHING, RUN_ERASURE, RUN_PENDING };
 
 /* ---- for the layers above (upkeep/erasure_request.c, erasure_purge.c) --------------------- */

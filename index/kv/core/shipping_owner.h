@@ -26,10 +26,7 @@ void sdb__shipping_end(sdb_db *handle);
  */
 SDB_MUST_USE sdb_status sdb__shipping_reclaim(sdb_db *handle, sdb_db **out_engine);
 
-/*
- * Makes the handle the file's only shipper, until it is closed. SDB_END: another one is.
- * SDB_BUSY: a process of a release without elections ships the log.
- */
+/* Makes the handle the file's only shipper, until it is closed. SDB_END: another one is. */
 SDB_MUST_USE sdb_status sdb__shipping_elect(sdb_db *handle);
 /* Makes owners keep their logs, until the handle is closed. */
 SDB_MUST_USE sdb_status sdb__shipping_stand_by(sdb_db *handle);

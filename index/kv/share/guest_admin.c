@@ -160,21 +160,39 @@ static sdb_status take_result(const struct admin *admin, struct wire_in *in)
     return SDB_OK;
 }
 
-sdb_status sdb__guest_admin(sdb_db *db, const struct admin *admin)
+static void put_admin(struct wire_out *out, const sdb_db *db, const struct admin *admin)
 {
     const char *name = admin->name ? admin->name : "";
+
+    sdb__wire_put(out, admin->op);
+    sdb__wire_put(out, admin->keyspace ? admin->keyspace->tree.id : 0);
+    sdb__wire_put(out, admin->name != NULL);
+    sdb__wire_put_bytes(out, (struct bytes){(const uint8_t *)name, strnlen(name, ADMIN_NAME_MAX)});
+    sdb__wire_put(out, admin->a);
+    sdb__wire_put(out, admin->b);
+    sdb__wire_put(out, admin->durability ? admin->durability : db->options.durability);
+}
+
+/* An owner states the size of its sdb_stats, to which release 0.6.0 added mapped_bytes. */
+sdb_status sdb__lane_expect_0_6(struct lane *lane)
+{
+    const size_t size_in_0_6 = offsetof(sdb_stats, mapped_bytes) + sizeof(uint64_t);
+    struct wire_in stats;
+
+    _Static_assert(PROTOCOL_VERSION_PREVIOUS == 16, "delete this together with version 16");
+    sdb__wire_start(&lane->request, REQUEST_HEAD);
+    put_admin(&lane->request, lane->guest->db, &(struct admin){.op = ADMIN_STAT});
+    TRY(sdb__lane_exchange(lane, REQUEST_ADMIN, &stats));
+    return (size_t)(stats.end - stats.at) >= size_in_0_6 ? SDB_OK : SDB_NOTFOUND;
+}
+
+sdb_status sdb__guest_admin(sdb_db *db, const struct admin *admin)
+{
     struct call call;
     sdb_status status;
 
     TRY(sdb__call_begin(db, NULL, REQUEST_ADMIN, &call));
-    sdb__wire_put(call.out, admin->op);
-    sdb__wire_put(call.out, admin->keyspace ? admin->keyspace->tree.id : 0);
-    sdb__wire_put(call.out, admin->name != NULL);
-    sdb__wire_put_bytes(call.out,
-                        (struct bytes){(const uint8_t *)name, strnlen(name, ADMIN_NAME_MAX)});
-    sdb__wire_put(call.out, admin->a);
-    sdb__wire_put(call.out, admin->b);
-    sdb__wire_put(call.out, admin->durability ? admin->durability : db->options.durability);
+    put_admin(call.out, db, admin);
     status = sdb__call_run(&call);
     /* The owner that has gone may have dropped it before it could say so. */
     if (status == SDB_NOTFOUND && admin->op == ADMIN_DROP && call.was_repeated) status = SDB_OK;

@@ -245,6 +245,23 @@ static sdb_status read_reply(struct call *call)
     return sdb__status_system(get_u16(head + REPLY_ERRNO), status);
 }
 
+sdb_status sdb__lane_exchange(struct lane *lane, enum request_op op, struct wire_in *out_results)
+{
+    struct call call = {.guest = lane->guest, .lane = lane, .out = &lane->request};
+
+    TRY(call.out->status);
+    call.out->buffer.data[0] = (uint8_t)op;
+    const enum channel_result result = exchange(&call);
+
+    if (result == CHANNEL_NOMEM) return SDB_NOMEM;
+    if (result == CHANNEL_TIMEOUT && !sdb__guest_has_given_up(call.guest, &lane->link.address))
+        return sdb__guest_fail_timeout(call.guest, lane->link.pid);
+    if (result != CHANNEL_OK) return SDB_END;
+    TRY(read_reply(&call));
+    *out_results = call.in;
+    return SDB_OK;
+}
+
 /* False if the call's session has ended. Sets *out_local if it is in this process. */
 static bool find_session_of(struct call *call, struct session **out_local)
 {

@@ -267,7 +267,8 @@ static sdb_status fail_refused(const struct lane *lane, uint32_t code)
                 : code == WELCOME_NO_SHARED_MEMORY
                                           ? "may not create shared memory: its system or sandbox "
                                             "refuses " OS_SHARED_MEMORY_CALL
-                                          : "runs an incompatible version of sdb");
+                                          : "runs an incompatible version of sdb: a release shares "
+                                            "a file only with the one before and the one after it");
 }
 
 /* SDB_END: look for the owner again. */
@@ -307,7 +308,8 @@ static sdb_status await_cache(struct lane *lane)
     char byte;
 
     TRY(await_packet(lane, &byte, &size, &memory));
-    if (memory.fd >= 0) lane->link.ticket->cache = sdb__read_cache_attach(memory.fd);
+    sdb__read_cache_detach(lane->link.ticket->cache); /* of an owner that has just gone */
+    lane->link.ticket->cache = memory.fd >= 0 ? sdb__read_cache_attach(memory.fd) : NULL;
     sdb__rendezvous_close(&memory);
     return SDB_OK;
 }
@@ -375,7 +377,7 @@ static sdb_status greet(struct lane *lane, enum hello_kind kind, const struct ri
 {
     const struct guest *guest = lane->guest;
     struct link *link = &lane->link;
-    const struct hello hello = {PROTOCOL_VERSION, kind, guest->slot,
+    const struct hello hello = {link->version, kind, guest->slot,
                                 {link->secret[0], link->secret[1]},
                                 kind == HELLO_OPEN ? link->ticket->id : 0, guest->member.id,
                                 *proof};
@@ -476,6 +478,22 @@ static void pause_longer(uint64_t *pause_ns)
     if (*pause_ns < PAUSE_MAX_NS) *pause_ns *= 2;
 }
 
+/* Opens a session's first channel, with the newest version that the owner accepts. */
+static sdb_status open_first_channel(struct lane *lane, struct welcome *welcome)
+{
+    sdb_status status;
+
+    welcome->code = WELCOME_AGAIN;
+    lane->link.version = PROTOCOL_VERSION;
+    status = open_channel(lane, HELLO_OPEN, welcome);
+    if (welcome->code != WELCOME_VERSION) return status;
+    lane->link.version = PROTOCOL_VERSION_PREVIOUS;
+    TRY(open_channel(lane, HELLO_OPEN, welcome));
+    status = sdb__lane_expect_0_6(lane);
+    if (status != SDB_OK) sdb__channel_close(&lane->channel);
+    return status == SDB_NOTFOUND ? fail_refused(lane, WELCOME_VERSION) : status;
+}
+
 static sdb_status open_session(struct lane *lane, struct welcome *welcome)
 {
     struct guest *guest = lane->guest;
@@ -494,7 +512,7 @@ static sdb_status open_session(struct lane *lane, struct welcome *welcome)
         token = link->address.token;
         /* An owner that is exiting refuses connections too, but only for a moment. */
         link->uses_socket_file = OS_HAS_CONTAINERS && silent_ns >= PAUSE_MAX_NS;
-        status = open_channel(lane, HELLO_OPEN, welcome);
+        status = open_first_channel(lane, welcome);
         if (status != SDB_END && status != SDB_NOTFOUND) return status;
         if (welcome->code == WELCOME_SLOT_IN_USE && atomic_load(&guest->epoch) == 0)
             TRY(take_slot(guest));

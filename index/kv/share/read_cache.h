@@ -33,7 +33,7 @@ struct cache_record {
     uint8_t data[CACHE_RECORD_BYTES];
 };
 
-/* Raise PROTOCOL_VERSION with any change. */
+/* Processes of the previous release map this too (PROTOCOL_VERSION). */
 struct read_cache {
     _Atomic uint64_t latest, catalog_version; /* host_latest.c */
     _Atomic uint64_t stamps[CACHE_HASHES];

@@ -82,7 +82,7 @@ int sdb__board_adopt(struct member *member, int fd)
     int error;
 
     if (fstat(fd, &about) != 0 || about.st_size != sizeof(struct board) ||
-        pread(fd, head, sizeof head, 0) != sizeof head || head[0] != PROTOCOL_VERSION)
+        pread(fd, head, sizeof head, 0) != sizeof head || head[0] != BOARD_VERSION)
         return EPROTO;
     if (member->board && member->board->id == head[1]) return 0;
     error = sdb__file_lock_set(member->fd, F_RDLCK, LOCKS_BOARDS, about.st_ino);
@@ -111,7 +111,7 @@ void sdb__board_find(struct member *member, const char *path)
 /* The space is reserved, because a store into a hole of a full disk would raise SIGBUS. */
 static int fill_board(struct member *member, int fd)
 {
-    const uint64_t head[2] = {PROTOCOL_VERSION, sdb__file_lock_token()};
+    const uint64_t head[2] = {BOARD_VERSION, sdb__file_lock_token()};
     int error = sdb__os_reserve_for_mapping(fd, sizeof(struct board)) == 0 ? 0 : errno;
 
     if (!error && pwrite(fd, head, sizeof head, 0) != sizeof head) error = ENOSPC;

@@ -54,7 +54,9 @@ struct board_keyspace {
     _Atomic uint32_t step_id;      /* the last keyspace with a maintenance step */
 };
 
-/* Raise PROTOCOL_VERSION with any change. */
+/* Processes share a board only if this is the same, so a change of its layout parts releases. */
+enum { BOARD_VERSION = 16 };
+
 struct board {
     uint64_t version, id;
     _Atomic uint32_t has_deposed;    /* a guest has tried to depose an owner */

@@ -32,6 +32,7 @@ struct ticket {
 struct link {
     struct address address;
     pid_t pid;
+    uint32_t version; /* of the protocol */
     uint64_t secret[2];
     struct ticket *ticket;
     bool uses_socket_file;
@@ -190,6 +191,9 @@ SDB_MUST_USE sdb_status sdb__call_refused_in_bypass(struct call *call);
 SDB_MUST_USE sdb_status sdb__lane_take(struct guest *guest, struct lane **out_lane);
 void sdb__lane_put(struct lane *lane);
 void sdb__lane_free(struct lane *lane);
+/* Sends lane->request once, on a channel whose epoch has not begun. SDB_END: the owner has gone. */
+SDB_MUST_USE sdb_status sdb__lane_exchange(struct lane *lane, enum request_op op,
+                                           struct wire_in *out_results);
 /* Starts a request, in `txn` unless that is NULL. After SDB_OK, sdb__call_end must follow. */
 SDB_MUST_USE sdb_status sdb__call_begin(sdb_db *db, sdb_txn *txn, enum request_op op,
                                         struct call *call);
@@ -223,6 +227,8 @@ SDB_MUST_USE sdb_status sdb__guest_resume(sdb_txn *txn);
 /* ---- guest_admin.c ---- */
 /* Reads the catalog's changes unless the guest has this version. */
 SDB_MUST_USE sdb_status sdb__guest_catch_up(sdb_db *db, uint64_t catalog_version);
+/* Releases 0.5.0 and 0.6.0 both speak version 16. SDB_NOTFOUND: the lane's owner runs the first. */
+SDB_MUST_USE sdb_status sdb__lane_expect_0_6(struct lane *lane);
 
 static inline bool guest_is_in_epoch(const struct guest *guest, uint64_t epoch)
 {

@@ -73,8 +73,11 @@ static bool answer(struct peer *peer)
     enum welcome_code code = is_guest ? WELCOME_AGAIN : WELCOME_OK;
     const struct host *deposed = NULL;
 
-    if (hello.kind > HELLO_PROBE || hello.version != PROTOCOL_VERSION) code = WELCOME_VERSION;
-    else if (is_guest && hello.slot > SLOTS_MAX) code = WELCOME_DENIED;
+    if (hello.kind > HELLO_PROBE ||
+        (hello.version != PROTOCOL_VERSION && hello.version != PROTOCOL_VERSION_PREVIOUS))
+        code = WELCOME_VERSION;
+    else if (is_guest && hello.slot > SLOTS_MAX)
+        code = WELCOME_DENIED;
     (void)pthread_mutex_lock(&hosts_mutex);
     for (struct host *host = hosts; host && code == WELCOME_AGAIN; host = host->next) {
         bool has_rights;

@@ -67,12 +67,8 @@ sdb_status sdb__shipping_elect(sdb_db *handle)
     const struct member *member = member_of(handle);
     const int error = member ? sdb__file_lock_set(member->fd, F_WRLCK, LOCKS_SHIPPER, 0) : 0;
 
-    if (error) return error == EAGAIN ? SDB_END : sdb__posix_fail("lock", handle->path, error);
-    const struct board *board = member ? member->board : NULL;
-
-    if (!board || !sdb__shipping_is_open(handle, board->shipper)) return SDB_OK;
-    (void)sdb__file_lock_set(member->fd, F_UNLCK, LOCKS_SHIPPER, 0);
-    return FAIL(SDB_BUSY, "%s is archived by a process of an earlier release", handle->path);
+    if (!error) return SDB_OK;
+    return error == EAGAIN ? SDB_END : sdb__posix_fail("lock", handle->path, error);
 }
 
 sdb_status sdb__shipping_stand_by(sdb_db *handle)

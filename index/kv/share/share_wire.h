@@ -17,11 +17,11 @@
 #include "index/btree/node.h"
 
 /*
- * Processes share a database only if this is the same. Raise it with any change of a message, and
- * with a stored format that an earlier release would misread: a guest decodes the values that the
- * owner sends, and does not notice when the file gets a new feature.
+ * A guest states a version in its hello, and the owner accepts it or refuses. A process speaks its
+ * release's version and the one before, so raise it with every release: a guest decodes the values
+ * that the owner sends, and does not notice when the file gets a new feature.
  */
-enum { PROTOCOL_VERSION = 16 };
+enum { PROTOCOL_VERSION = 17, PROTOCOL_VERSION_PREVIOUS = PROTOCOL_VERSION - 1 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {

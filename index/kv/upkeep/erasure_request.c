@@ -137,8 +137,9 @@ static sdb_status turn_on(sdb_db *db, enum requester requester)
 
 static void take_delay(uint64_t result, enum erasure_delay *delay)
 {
-    if (result != DELAY_NONE)
-        *delay = result < DELAY_KINDS ? (enum erasure_delay)result : DELAY_TRANSACTION;
+    const bool is_known = result < DELAY_KINDS && result != DELAY_RESERVED;
+
+    if (result != DELAY_NONE) *delay = is_known ? (enum erasure_delay)result : DELAY_TRANSACTION;
 }
 
 /* SDB_INVALID: the owner cannot erase. */
@@ -153,15 +154,13 @@ static sdb_status ask_owner(sdb_db *db, enum erasure_run run, enum erasure_delay
     return SDB_OK;
 }
 
-/* An owner of an older release treats this like a user's request, and may refuse it. */
 static sdb_status ask_owner_once(sdb_db *db, enum erasure_run run, enum erasure_delay *delay)
 {
     uint64_t result = DELAY_NONE;
-    const sdb_status status = GUEST_ADMIN(db, ADMIN_ERASE, .a = run, .b = 1, .result = &result);
 
-    take_delay(status == SDB_INVALID ? DELAY_OLD_OWNER : result, delay);
-    if (status != SDB_INVALID) return status;
-    return run == RUN_ERASURE ? GUEST_ADMIN(db, ADMIN_CHECKPOINT) : SDB_OK;
+    TRY(GUEST_ADMIN(db, ADMIN_ERASE, .a = run, .b = 1, .result = &result));
+    take_delay(result, delay);
+    return SDB_OK;
 }
 
 bool sdb__erasure_is_possible(const sdb_db *db)
@@ -589,7 +588,6 @@ const char *sdb__erasure_cause(enum erasure_delay delay)
         [DELAY_MEMORY] = "memory was short: reopen the database",
         [DELAY_WRITE] = "an unfinished write has allocated its blocks",
         [DELAY_UNSCRUBBED] = "some pages were written with their unused bytes",
-        [DELAY_OLD_OWNER] = "the process that owns the file runs an older version of sdb",
         [DELAY_SPACE] = "the disk has no room to rewrite a table or index",
         [DELAY_DICTIONARY] = "a compression dictionary may hold samples of it"};
 

@@ -58,29 +58,6 @@ exec 3>&- 4<&-
 wait
 is "$(echo app.sdb*)" app.sdb "it leaves no file behind"
 
-# refuses FIRST SECOND WHAT: while one program has the file open, the other cannot use it.
-refuses()
-{
-    "$1" old.sdb <input >output &
-    exec 3>input 4<output
-    echo "CREATE TABLE IF NOT EXISTS t(a); INSERT INTO t VALUES (1); SELECT 'ready';" >&3
-    read -r _ <&4
-    run "$2" old.sdb "INSERT INTO t VALUES (100)"
-    like "$status $err" "[12] *is open in*" "$3 cannot write"
-    run "$2" stat old.sdb
-    like "$status $err" "[12] *is open in*" "$3 cannot read"
-    exec 3>&- 4<&-
-    wait
-}
-
-# SDB_EARLIER names the sdb command of a release with another protocol.
-if [ -n "${SDB_EARLIER:-}" ]; then
-    refuses "$SDB_EARLIER" "$sdb" "beside an earlier release, this one"
-    refuses "$sdb" "$SDB_EARLIER" "beside this release, an earlier one"
-    run "$sdb" old.sdb "SELECT sum(a) FROM t; PRAGMA integrity_check"
-    like "$out" "2?ok" "the file is sound"
-fi
-
 # shellcheck source=tests/sql/sqlite3/shim.sh
 . "$top/tests/sql/sqlite3/shim.sh"
 if python3 -c 'import _sqlite3' 2>/dev/null; then

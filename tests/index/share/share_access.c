@@ -60,8 +60,8 @@ START_TEST(only_a_lock_on_the_file_is_proof)
     ck_assert_uint_eq(greet(PROTOCOL_VERSION, 1, open_as(O_RDONLY)), WELCOME_DENIED);
     ck_assert_uint_eq(greet(PROTOCOL_VERSION, 1, other), WELCOME_AGAIN);
     ck_assert_uint_eq(greet(PROTOCOL_VERSION + 1, 1, open_as(O_RDWR)), WELCOME_VERSION);
-    ck_assert_uint_eq(greet(14, 1, open_as(O_RDWR)), WELCOME_VERSION); /* 0.4.0 knows no chunks */
-    ck_assert_uint_eq(greet(15, 1, open_as(O_RDWR)), WELCOME_VERSION); /* it wakes no senior */
+    ck_assert_uint_eq(greet(PROTOCOL_VERSION_PREVIOUS - 1, 1, open_as(O_RDWR)), WELCOME_VERSION);
+    ck_assert_uint_eq(greet(PROTOCOL_VERSION_PREVIOUS, 2, open_as(O_RDWR)), WELCOME_OK);
     ck_assert_uint_eq(greet(PROTOCOL_VERSION, 0, open_as(O_RDONLY)), WELCOME_OK);
     ck_assert_uint_eq(greet(PROTOCOL_VERSION, 1, open_as(O_RDWR)), WELCOME_OK);
     OK(sdb_close(owner));
