@@ -63,8 +63,7 @@ struct wal_identity {
 
 /* What the archived copy of a segment says about its commits. */
 struct wal_statement {
-    uint32_t features;  /* that a reader must know; the log does not interpret them */
-    bool adds_features; /* a reader that does not look at them must refuse the segment */
+    uint32_t features; /* that a reader must know; the log does not interpret them */
     uint64_t time_ms;
 };
 

@@ -100,9 +100,7 @@ void sdb__wal_format_put_header(uint8_t to[WAL_SEGMENT_HEADER], const struct wal
 {
     memset(to, 0, WAL_SEGMENT_HEADER);
     memcpy(to + AT_MAGIC, magic, sizeof magic);
-    put_u32(to + AT_FORMAT, header->statement.adds_features ? WAL_FORMAT_FEATURES
-                            : header->packed                ? WAL_FORMAT_PACKED
-                                                            : WAL_FORMAT);
+    put_u32(to + AT_FORMAT, header->packed ? WAL_FORMAT_PACKED : WAL_FORMAT);
     put_u32(to + AT_FEATURES, header->statement.features);
     put_u64(to + AT_TIME, header->statement.time_ms);
     put_u64(to + AT_END_LSN, header->end_lsn);
@@ -129,15 +127,14 @@ sdb_status sdb__wal_format_get_header(const uint8_t from[WAL_SEGMENT_HEADER],
     out_header->file_bytes = get_u64(from + AT_FILE_BYTES);
     out_header->previous = get_u64(from + AT_PREVIOUS);
     out_header->skipped = get_u64(from + AT_SKIPPED);
-    out_header->statement = (struct wal_statement){
-        get_u32(from + AT_FEATURES), get_u32(from + AT_FORMAT) == WAL_FORMAT_FEATURES,
-        get_u64(from + AT_TIME)};
+    out_header->statement =
+        (struct wal_statement){get_u32(from + AT_FEATURES), get_u64(from + AT_TIME)};
     out_header->end_lsn = get_u64(from + AT_END_LSN);
     out_header->restored_ms = get_u64(from + AT_RESTORED);
     if (memcmp(from + AT_MAGIC, magic, sizeof magic) != 0) return SDB_CORRUPT;
     if (get_u64(from + AT_DIGEST) != sdb__digest(from, AT_DIGEST, 0)) return SDB_CORRUPT;
     out_header->packed = get_u32(from + AT_FORMAT) == WAL_FORMAT_PACKED ||
-                         out_header->statement.adds_features;
+                         get_u32(from + AT_FORMAT) == WAL_FORMAT_FEATURES;
     if (!out_header->packed && get_u32(from + AT_FORMAT) != WAL_FORMAT) return SDB_INVALID;
     if (out_header->file_bytes < WAL_SEGMENT_HEADER + WAL_SMALLEST_RECORD) return SDB_CORRUPT;
     if (out_header->file_bytes % WAL_ALIGN || out_header->first_lsn % WAL_ALIGN) return SDB_CORRUPT;

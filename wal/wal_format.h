@@ -14,7 +14,7 @@
 enum {
     WAL_FORMAT = 1,
     WAL_FORMAT_PACKED = 2, /* there may be packed records */
-    WAL_FORMAT_FEATURES = 3, /* the same, and a reader must check the features */
+    WAL_FORMAT_FEATURES = 3, /* is read like the second, and no longer written */
     WAL_ALIGN = 8,           /* records begin at multiples of it */
     WAL_NAME_SIZE = 16 + 5,  /* hexadecimal digits, ".log", NUL */
     WAL_SMALLEST_RECORD = 32 /* one payload byte */

@@ -29,7 +29,7 @@ static const char magic[8] = {'s', 'd', 'b', ' ', 'f', 'i', 'l', 'e'};
 enum { AT_DIGEST = SUPERBLOCK_SIZE - 8, FLAG_LOG_IS_OPTIONAL = 1, FLAG_BACKUP = 2 };
 enum { FLAG_OWES_ERASURE = 4, FLAG_ERASED = 8 };
 enum { AT_KEY_HEADER = 256, AT_SIGNATURE = AT_DIGEST - CIPHER_MAC_BYTES };
-enum { AT_ARCHIVE_FEATURES = 192, AT_ARCHIVE_LOCATION = 512 };
+enum { AT_ARCHIVE_LOCATION = 512 };
 enum { AT_ARCHIVE_DATABASE = AT_ARCHIVE_LOCATION + ARCHIVE_LINK_PATH_BYTES };
 enum { KNOWN_FEATURES = SUPERBLOCK_FEATURES | FEATURE_ENCRYPTED };
 
@@ -64,7 +64,6 @@ void sdb__superblock_encode(const struct superblock *from, uint8_t to[SUPERBLOCK
                           (from->is_erased ? FLAG_ERASED : 0));
     put_u64(to + 176, from->lsn_skipped);
     put_u64(to + 184, from->restored_ms);
-    put_u32(to + AT_ARCHIVE_FEATURES, from->archive.features);
     memcpy(to + AT_ARCHIVE_LOCATION, from->archive.location, ARCHIVE_LINK_PATH_BYTES);
     memcpy(to + AT_ARCHIVE_DATABASE, from->archive.database, ARCHIVE_LINK_PATH_BYTES);
     put_u64(to + AT_DIGEST, sdb__digest(to, AT_DIGEST, 0));
@@ -142,7 +141,6 @@ sdb_status sdb__superblock_decode(const uint8_t from[SUPERBLOCK_SIZE], struct su
     s.is_erased = get_u64(from + 168) & FLAG_ERASED;
     s.lsn_skipped = get_u64(from + 176);
     s.restored_ms = get_u64(from + 184);
-    s.archive.features = get_u32(from + AT_ARCHIVE_FEATURES);
     memcpy(s.archive.location, from + AT_ARCHIVE_LOCATION, ARCHIVE_LINK_PATH_BYTES);
     memcpy(s.archive.database, from + AT_ARCHIVE_DATABASE, ARCHIVE_LINK_PATH_BYTES);
     if (!sdb__superblock_is_plausible(&s) || !has_plausible_kept(&s) ||

@@ -61,9 +61,6 @@ enum {
                           FEATURE_COMPRESSED_VALUES,
     /* Replication entries state these. Compressed values reach other members in a snapshot. */
     REPLICATED_FEATURES = (SUPERBLOCK_FEATURES & ~FILE_LOCAL_FEATURES) | FEATURE_COMPRESSED_VALUES,
-    /* An archived log may need these without refusing a reader of log format 1 or 2. */
-    UNSTATED_LOG_FEATURES = FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS | FEATURE_SQL_METHODS |
-                            FEATURE_SQL_ENGINES | FEATURE_SQL_TYPES | FEATURE_SQL_GEOGRAPHY,
     ARCHIVE_LINK_PATH_BYTES = 1024,
     SUPERBLOCK_KEPT_MOST = 1000,
     PAGE_SIZE_LEAST = 4096,
@@ -72,7 +69,6 @@ enum {
 
 /* The log archive that a file remembers. Both strings end with a NUL, and are empty for none. */
 struct archive_link {
-    uint32_t features;                      /* those that the archive has been told of */
     char location[ARCHIVE_LINK_PATH_BYTES]; /* a resolved folder, or a URL */
     char database[ARCHIVE_LINK_PATH_BYTES]; /* the resolved path of the file that used it */
 };

@@ -144,7 +144,7 @@ static void try_archive(struct io *io, const struct wal_replay *expected, uint64
     sdb_status status;
 
     must(sdb__wal_archive_rest(io, &sdb__mem_default, FOLDER, &identity, expected->end_lsn,
-                               "arch", &(struct wal_statement){5, true, 7}) == SDB_OK);
+                               "arch", &(struct wal_statement){5, 7}) == SDB_OK);
     status = sdb__wal_archive_list(io, &sdb__mem_default, "arch", identity.database_id, &logs,
                                    &count);
     must(status == SDB_OK || (status == SDB_NOTFOUND && expected->bodies == 0));

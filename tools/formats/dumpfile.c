@@ -20,7 +20,7 @@
 
 #include <string.h>
 
-#include "index/kv/core/format_level.h"
+#include "engine/pager/superblock.h"
 #include "tools/formats/crc32c.h"
 
 #define FORMAT_PLAIN    1u
@@ -81,11 +81,14 @@ static void add_record(struct bytebuf *out, enum record type, sdb_slice first, u
     bytebuf_add(out, sum, sizeof sum);
 }
 
-/* Releases up to 0.4.0 ignore the features, so the version must exclude those that lack one. */
+/* Readers take a lower version with these features for a corrupt header. */
 static uint32_t lowest_version(bool expiries, bool settings, uint32_t features)
 {
-    if (sdb__format_level_of(features) > FORMAT_LEVEL_0_3) return FORMAT_FEATURES;
-    if (settings || sdb__format_level_of(features) == FORMAT_LEVEL_0_3) return FORMAT_SETTINGS;
+    const uint32_t of_plain =
+        FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS | FEATURE_SQL_METHODS | FEATURE_SQL_ENGINES;
+
+    if (features & ~(of_plain | FEATURE_SQL_TYPES | FEATURE_SQL_GEOGRAPHY)) return FORMAT_FEATURES;
+    if (settings || features & ~of_plain) return FORMAT_SETTINGS;
     return expiries ? FORMAT_EXPIRIES : FORMAT_PLAIN;
 }
 

@@ -138,8 +138,6 @@ sdb_status sdb__log_archive_adopt(sdb_db *db)
     const struct superblock *superblock = sdb__pager_superblock(db->pager);
     struct archive_link link;
 
-    db->archived_features =
-        superblock->archive.location[0] ? superblock->archive.features : superblock->features;
     if (db->archive || (db->options.flags & SDB_OPEN_READONLY) || MUTANT(archive_not_remembered))
         return SDB_OK;
     TRY(find_link(db, superblock, &link));
@@ -217,7 +215,7 @@ sdb_status sdb__log_archive_describe(sdb_db *db, const struct superblock *superb
 
 static APART void set_link(sdb_db *db, const char *location)
 {
-    struct archive_link link = {.features = db->archived_features};
+    struct archive_link link = {0};
 
     memcpy(link.location, location, strlen(location));
     memcpy(link.database, db->real_path, strlen(db->real_path));
@@ -278,10 +276,7 @@ static struct wal_statement make_statement(const sdb_db *db)
     const uint32_t features =
         sdb__pager_superblock(db->pager)->features & ~(uint32_t)FILE_LOCAL_FEATURES;
 
-    return (struct wal_statement){
-        .features = features,
-        .adds_features = features & ~db->archived_features & ~(uint32_t)UNSTATED_LOG_FEATURES,
-        .time_ms = sdb__pager_now_ms()};
+    return (struct wal_statement){.features = features, .time_ms = sdb__pager_now_ms()};
 }
 
 void sdb__log_archive_begin(sdb_db *db, struct wal *wal, enum wal_succession succession)
@@ -311,17 +306,12 @@ sdb_status sdb__log_archive_end(sdb_db *db, const char *folder, uint64_t log_id,
 {
     if (!db->archive || !log_id || log_is_shipped(db->shipper, end_lsn)) return SDB_OK;
     const struct wal_statement statement = make_statement(db);
-    struct archive_link link = sdb__pager_superblock(db->pager)->archive;
     struct wal_identity identity = {.log_id = log_id};
 
     memcpy(identity.database_id, sdb__pager_superblock(db->pager)->database_id,
            sizeof identity.database_id);
-    TRY(sdb__wal_archive_rest(db->io, db->allocator, folder, &identity, end_lsn, db->archive,
-                              has_own_archive(db) ? &statement : NULL));
-    if (!has_own_archive(db) || !link.location[0]) return SDB_OK;
-    link.features = db->archived_features = statement.features;
-    sdb__pager_set_archive(db->pager, &link);
-    return SDB_OK;
+    return sdb__wal_archive_rest(db->io, db->allocator, folder, &identity, end_lsn, db->archive,
+                                 has_own_archive(db) ? &statement : NULL);
 }
 
 sdb_status sdb__log_archive_close(sdb_db *db)
