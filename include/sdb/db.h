@@ -297,11 +297,7 @@ typedef struct sdb_options {
      * only during the call. Default: the database is not encrypted.
      */
     const sdb_encryption_key *encryption_key;
-    /*
-     * Behaviors of an earlier release, such as "0.4.0" (docs/upgrading.md). It is also the default
-     * of the handle's SQL connections. Copied. Default: none.
-     */
-    const char *compatibility;
+    const char *compatibility; /* reserved: leave it NULL */
     /*
      * Read up to this many bytes at the start of the file through a memory mapping, instead of
      * copying them into the cache. An I/O error then raises SIGBUS. It has no effect where the file
@@ -455,7 +451,7 @@ typedef struct sdb_restore_options {
     uint64_t history;
     /* Not 0: where commits are missing, stop before them and set log_ends_early, and not fail. */
     uint64_t allows_partial;
-    const char *compatibility; /* as in sdb_options */
+    const char *compatibility; /* reserved: leave it NULL */
 } sdb_restore_options;
 
 /* What was restored. */

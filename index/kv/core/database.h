@@ -136,16 +136,13 @@ struct sdb_db {
     sdb_allocator own_allocator;
     const sdb_allocator *allocator;
     sdb_options options; /* with defaults filled in */
-    char *compatibility; /* the copy that options.compatibility points to, or NULL */
     _Atomic uint64_t legacy;   /* its set of behaviors (engine/legacy/behaviors.h); only grows */
-    atomic_bool adopts_legacy; /* its SQL connections add their behaviors to that set */
     char *path, *real_path, *wal_folder; /* `path` is as given, for messages; the others resolved */
     char *archive; /* folder that keeps segments of the log; NULL: none */
     sdb_breaker *archive_breaker; /* for checkpoints in the background, if there is an archive */
     bool archive_is_behind;       /* the last try has failed; under checkpoint_lock */
     bool archive_is_adopted;      /* the caller gave none, but the file remembers it */
     _Atomic bool owner_archives;  /* of a guest */
-    uint32_t archived_features;   /* those that the archive has been told of */
     struct log_shipper *shipper;  /* or NULL; constant */
     struct io *io;
     bool owns_io, is_memory, readonly, is_snapshot_base; /* the last: named.c */

@@ -3,7 +3,6 @@
 #include "index/kv/core/value_packing.h"
 
 #include "engine/base/mutant.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/pager/pager_context.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/replicating.h"
@@ -20,22 +19,18 @@ bool sdb__keyspace_value_packing(sdb_db *db, uint32_t id, struct packing *out_ho
     return keyspace != NULL;
 }
 
-bool sdb__values_may_be_packed(sdb_db *db, bool may_add_feature)
+bool sdb__values_may_be_packed(sdb_db *db)
 {
-    if (legacy_has(db->legacy, LEGACY_RAW_LARGE_VALUES)) return false;
-    if ((may_add_feature || MUTANT(replay_adds_value_compression)) &&
-        (!atomic_load(&db->replication_keyspace) || MUTANT(member_compresses_unasked)))
-        return true;
-    return sdb__pager_has_feature(db->pager, FEATURE_COMPRESSED_VALUES);
+    return !atomic_load(&db->replication_keyspace) || MUTANT(member_compresses_unasked) ||
+           sdb__pager_has_feature(db->pager, FEATURE_COMPRESSED_VALUES);
 }
 
-struct packing sdb__value_packing(sdb_db *db, uint32_t id, bool may_add_feature)
+struct packing sdb__value_packing(sdb_db *db, uint32_t id)
 {
     struct packing how;
 
     (void)sdb__keyspace_value_packing(db, id, &how);
-    return how.algorithm && sdb__values_may_be_packed(db, may_add_feature) ? how
-                                                                           : packing_of_settings(0);
+    return how.algorithm && sdb__values_may_be_packed(db) ? how : packing_of_settings(0);
 }
 
 /*
@@ -48,16 +43,7 @@ struct packing sdb__spill_value_packing(struct spill *s, uint32_t keyspace)
     struct packing how = {0};
 
     if (db) (void)sdb__keyspace_value_packing(db, keyspace, &how);
-    if (!how.algorithm || (!db_is_replicated(db) && sdb__values_may_be_packed(db, true)))
-        return how;
+    if (!how.algorithm || (!db_is_replicated(db) && sdb__values_may_be_packed(db))) return how;
     s->has_raw_values = true;
     return packing_of_settings(0);
-}
-
-void sdb__value_packing_inherit(sdb_db *copy, uint32_t source_features)
-{
-    if (source_features & FEATURE_COMPRESSED_VALUES)
-        sdb__pager_need_feature(copy->pager, FEATURE_COMPRESSED_VALUES);
-    else if (!MUTANT(copy_adds_value_compression))
-        atomic_fetch_or(&copy->legacy, UINT64_C(1) << LEGACY_RAW_LARGE_VALUES);
 }

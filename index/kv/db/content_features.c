@@ -3,13 +3,11 @@
 #include "index/kv/db/content_features.h"
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/sharing.h"
-#include "index/kv/core/value_packing.h"
 
-static sdb_status read_file_features(sdb_db *db, uint32_t *out_features)
+sdb_status sdb__db_content_features(sdb_db *db, uint32_t *out_features)
 {
     struct superblock_pair pair = {0};
 
@@ -19,17 +17,8 @@ static sdb_status read_file_features(sdb_db *db, uint32_t *out_features)
         sdb__pager_pin(db->pager, &pair.slot[pair.newest]);
         sdb__pager_unpin(db->pager);
         pair.slot[pair.newest].features |= db->needed_features; /* a leader stores them later */
-        if (sdb__pager_has_feature(db->pager, FEATURE_COMPRESSED_VALUES))
-            pair.slot[pair.newest].features |= FEATURE_COMPRESSED_VALUES;
     }
-    *out_features = pair.slot[pair.newest].features;
-    return SDB_OK;
-}
-
-sdb_status sdb__db_content_features(sdb_db *db, uint32_t *out_features)
-{
-    TRY(read_file_features(db, out_features));
-    *out_features &= ~(uint32_t)FILE_LOCAL_FEATURES;
+    *out_features = pair.slot[pair.newest].features & ~(uint32_t)FILE_LOCAL_FEATURES;
     return SDB_OK;
 }
 
@@ -37,9 +26,7 @@ sdb_status sdb__db_inherit_features(sdb_db *copy, sdb_db *source)
 {
     uint32_t features;
 
-    TRY(read_file_features(source, &features));
-    sdb__pager_need_feature(copy->pager, features & ~(uint32_t)FILE_LOCAL_FEATURES);
-    sdb__value_packing_inherit(copy,
-                               legacy_has(source->legacy, LEGACY_RAW_LARGE_VALUES) ? 0 : features);
+    TRY(sdb__db_content_features(source, &features));
+    sdb__pager_need_feature(copy->pager, features);
     return SDB_OK;
 }

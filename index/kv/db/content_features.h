@@ -10,7 +10,7 @@
 
 /* Includes the features of every commit that a transaction which has already begun can see. */
 SDB_MUST_USE sdb_status sdb__db_content_features(sdb_db *db, uint32_t *out_features);
-/* Gives them to a new copy, which compresses large values only if its source does. */
+/* Gives them to a new copy. */
 SDB_MUST_USE sdb_status sdb__db_inherit_features(sdb_db *copy, sdb_db *source);
 
 #endif

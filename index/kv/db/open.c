@@ -21,7 +21,6 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/overlay.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/pager/file_check.h"
 #include "engine/pager/pager_erase.h"
 #include "engine/remote/rados/rados_io.h"
@@ -116,19 +115,6 @@ static char *with_suffix(const sdb_db *db, const char *suffix)
     return text;
 }
 
-static sdb_status keep_compatibility(sdb_db *db)
-{
-    uint64_t set;
-
-    if (!db->options.compatibility) return SDB_OK;
-    db->compatibility = sdb__mem_strdup(db->allocator, db->options.compatibility);
-    db->options.compatibility = db->compatibility;
-    if (!db->compatibility) return SDB_NOMEM;
-    TRY(sdb__legacy_parse("options: compatibility", db->compatibility, &set));
-    atomic_store(&db->legacy, set);
-    return SDB_OK;
-}
-
 sdb_status sdb__db_new(const char *path, const sdb_options *options, sdb_db **out_db)
 {
     sdb_db *db = sdb__mem_zalloc(options->allocator, 1, sizeof *db);
@@ -153,7 +139,7 @@ sdb_status sdb__db_new(const char *path, const sdb_options *options, sdb_db **ou
     }
     db->merge_threads = options->flags & SDB_OPEN_NO_THREADS ? 1 : options->merge_threads;
     sdb__fork_watch_add(&db->fork_watch, sdb__db_after_fork, db);
-    return db->path ? keep_compatibility(db) : SDB_NOMEM;
+    return db->path ? SDB_OK : SDB_NOMEM;
 }
 
 /* Frees a handle in any state of completion; writes nothing. */
@@ -189,7 +175,6 @@ void sdb__db_free(sdb_db *db)
     if (!parent) sdb__io_close(db->file);
     if (db->owns_io) sdb__io_free(db->io);
     sdb__mem_free(db->allocator, db->archive);
-    sdb__mem_free(db->allocator, db->compatibility);
     sdb__mem_free(db->allocator, db->old_log.folder);
     sdb__mem_free(db->allocator, db->wal_folder);
     sdb__mem_free(db->allocator, db->real_path);

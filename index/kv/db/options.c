@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/io/io_choice.h"
 #include "engine/platform/os.h"
+#include "engine/text/removed_settings.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/shared_budget.h"
@@ -96,6 +97,8 @@ sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
         memcpy(&o, given, given->size < sizeof o ? given->size : sizeof o);
     }
     o.size = sizeof o;
+    if (o.compatibility) TRY(sdb__removed_setting_check("compatibility", o.compatibility));
+    o.compatibility = NULL;
     if (!o.page_size) o.page_size = 8192;
     if (o.memory_budget) fit_budget(&o);
     fit_machine(&o);

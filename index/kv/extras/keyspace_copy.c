@@ -86,7 +86,7 @@ static sdb_status copy_tree_pages(struct keyspace_copy *copy, sdb_keyspace *sour
     sdb_db *db = target->db;
     struct btree_clone clone = {.allocator = db->allocator, .source = &source->tree,
                                 .target = &target->tree,
-                                .value_packing = sdb__value_packing(db, target->tree.id, true)};
+                                .value_packing = sdb__value_packing(db, target->tree.id)};
     sdb_status status;
 
     if (!sdb__share_hold(db)) return SDB_END;

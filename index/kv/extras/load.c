@@ -31,7 +31,6 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "index/kv/core/no_log.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/takeover.h"
@@ -331,9 +330,7 @@ sdb_status sdb_load_commit(sdb_load *load)
     if (!load) return FAIL(SDB_INVALID, "sdb_load_commit: load is NULL");
     if (load->keyspace->db->inherited) return sdb__db_alive(load->keyspace->db);
     status = commit(load);
-    if (status == SDB_NOTFOUND &&
-        !legacy_has(load->keyspace->db->legacy, LEGACY_DROPPED_KEYSPACE_STATUS))
-        status = sdb__status_add(SDB_CONFLICT, "nothing was loaded");
+    if (status == SDB_NOTFOUND) status = sdb__status_add(SDB_CONFLICT, "nothing was loaded");
     end(load, status == SDB_OK);
     return status;
 }

@@ -242,7 +242,7 @@ sdb_status sdb__unlogged_copy_keyspace(struct unlogged_copy *copy, sdb_keyspace 
                                        sdb_keyspace *target)
 {
     struct keyspace_fill f = {.copy = copy, .source = source, .target = target,
-                              .value_packing = sdb__value_packing(copy->to, target->tree.id, true)};
+                              .value_packing = sdb__value_packing(copy->to, target->tree.id)};
     sdb_status status;
 
     assert(source->db == copy->from->db && target->db == copy->to);

@@ -18,7 +18,6 @@
 
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/remote/rados/rados_io.h"
 #include "engine/text/timestamp.h"
 #include "index/kv/core/database.h"
@@ -44,7 +43,6 @@ struct restore {
     sdb_phase phase;
     sdb_restore_result result;
     struct restore_report *report;
-    bool is_lenient;           /* LEGACY_LENIENT_RESTORE */
 };
 
 /* ---- what there is ------------------------------------------------------------------------ */
@@ -107,7 +105,7 @@ static sdb_status make_plan(struct restore *r, struct cipher *cipher)
                                     .cipher = cipher, .progress = tell, .context = r};
     r->phase = SDB_PHASE_REPLAY;
     TRY(sdb__timeline_load(&r->timeline));
-    const sdb_status status = sdb__restore_plan(&r->timeline, &r->options, r->is_lenient, &r->plan);
+    const sdb_status status = sdb__restore_plan(&r->timeline, &r->options, &r->plan);
 
     if (status == SDB_INVALID && r->report->on_choice)
         sdb__restore_plan_choices(&r->timeline, r->report->on_choice, r->report->context);
@@ -219,12 +217,7 @@ static sdb_status check_end(struct restore *r)
 
     if (r->plan.gap_is_later || (o->until_ms && o->until_ms == r->from.written_ms && !has_log))
         return SDB_OK;
-    if (r->is_lenient && r->plan.ends_in_open_log)
-        (void)snprintf(r->report->warning, RESTORE_WARNING_BYTES, "the database is running or has "
-                       "crashed, and its commits after %" PRIu64 " are not archived yet",
-                       r->db->last_commit);
-    else
-        TRY(sdb__restore_plan_explain(&r->timeline, &r->plan, r->db->last_commit));
+    TRY(sdb__restore_plan_explain(&r->timeline, &r->plan, r->db->last_commit));
     if (o->until_commit || o->until_lsn)
         return FAIL(SDB_NOTFOUND, "the log ends with commit %" PRIu64 " at LSN %" PRIu64
                     ", before the restore target%s", r->db->last_commit, r->result.lsn,
@@ -378,7 +371,6 @@ static sdb_status restore_on(struct io *io, const char *backup, const char *path
     struct restore r = {.io = io, .allocator = &sdb__mem_default, .backup = backup,
                         .timeline.allocator = &sdb__mem_default, .result.size = sizeof r.result};
     sdb_options options = SDB_OPTIONS_INIT, filled;
-    uint64_t legacy = 0;
     sdb_status status;
 
     r.report = report;
@@ -388,9 +380,7 @@ static sdb_status restore_on(struct io *io, const char *backup, const char *path
                         "sizeof(sdb_restore_options) first");
         memcpy(&r.options, given, given->size < sizeof r.options ? given->size : sizeof r.options);
     }
-    if (r.options.compatibility)
-        TRY(sdb__legacy_parse("sdb_restore: compatibility", r.options.compatibility, &legacy));
-    r.is_lenient = legacy_has(legacy, LEGACY_LENIENT_RESTORE);
+    options.compatibility = r.options.compatibility;
     options.cache_bytes = r.options.cache_bytes;
     options.encryption_key = r.options.encryption_key;
     options.merge_operators = r.options.merge_operators;

@@ -25,7 +25,6 @@ struct planner {
     struct timeline_log *named; /* the log that the history must include; NULL: any */
     struct timeline_log *end;   /* of the array of logs */
     const struct timeline_log *own; /* see find_own_log */
-    bool prefers_original;
 };
 
 /* When the log was last written. If that is unknown, it counts as the latest. */
@@ -110,16 +109,6 @@ static bool was_abandoned_before_backup(const struct planner *p, const struct ti
            (p->own && log->archived.first_lsn <= backup->lsn);
 }
 
-/* True for a restored file that has an id of its own, or whose original is still in its place. */
-static bool is_ignored_copy(const struct planner *p, const struct timeline_log *log)
-{
-    const struct timeline *timeline = p->timeline;
-
-    return p->prefers_original && log->starts_copy && log->is_restore && !log->is_on_path &&
-           (!sdb__timeline_same_database(log, timeline->logs) ||
-            (timeline->original && !timeline->is_replaced));
-}
-
 static bool is_allowed(const struct planner *p, const struct timeline_log *log)
 {
     const uint64_t until_ms = p->target->until_ms;
@@ -127,7 +116,6 @@ static bool is_allowed(const struct planner *p, const struct timeline_log *log)
 
     if (!log->link || (log->parent && !log->parent->is_allowed)) return false;
     if (log->is_on_path || log == p->timeline->logs) return true;
-    if (is_ignored_copy(p, log)) return false;
     if (!p->target->until_commit && !p->target->until_lsn && was_abandoned_before_backup(p, log))
         return false;
     /* A later branch does not count, except as evidence of earlier commits that are missing. */
@@ -486,16 +474,6 @@ static bool was_recovered(const struct timeline *timeline, const struct restore_
     return original->history == id || plan->original_has_more;
 }
 
-static bool lacks_only_open_log(const struct planner *p, const struct restore_plan *plan)
-{
-    const struct timeline_log *missing = plan->missing;
-
-    if (!missing || !timeline_is_open(missing) || was_recovered(p->timeline, plan)) return false;
-    if (missing == plan->last) return !missing->is_damaged;
-    return missing->parent == plan->last && !missing->first_commit &&
-           timeline_fork_lsn(missing) == plan->last->end_lsn;
-}
-
 static void describe(const struct planner *p, struct restore_plan *plan)
 {
     const struct timeline_log *last = plan->last, *missing = plan->missing;
@@ -516,16 +494,13 @@ static void describe(const struct planner *p, struct restore_plan *plan)
     plan->rival = find_rival(p, last);
     plan->may_be_undone = plan->rival || gap_hides_restore(p, plan);
     plan->other_histories = count_other_histories(p);
-    plan->ends_in_open_log = lacks_only_open_log(p, plan);
-    for (const struct timeline_log *log = p->timeline->logs; log < p->end && !p->named; log++)
-        if (is_ignored_copy(p, log)) plan->ignored = log;
 }
 
 sdb_status sdb__restore_plan(struct timeline *timeline, const sdb_restore_options *target,
-                             bool prefers_original, struct restore_plan *out_plan)
+                             struct restore_plan *out_plan)
 {
     struct planner p = {timeline, target, NULL, timeline->logs + timeline->count,
-                        find_own_log(timeline), prefers_original};
+                        find_own_log(timeline)};
     struct restore_plan plan = {.last = timeline->logs, .end_lsn = UINT64_MAX};
 
     if ((target->until_commit && target->until_commit == timeline->backup->commit) ||
@@ -612,9 +587,5 @@ bool sdb__restore_plan_warn(const struct timeline *timeline, const struct restor
     else if (plan->has_new_database)
         (void)snprintf(out_warning, RESTORE_WARNING_BYTES, "%.300s is another database now, and "
                        "this backup cannot reach its commits", timeline->original_path);
-    else if (plan->ignored)
-        (void)snprintf(out_warning, RESTORE_WARNING_BYTES, "the commits of a restored copy were "
-                       "left out; --history %016" PRIx64 " follows them",
-                       timeline_id(plan->ignored));
     return plan->rival || plan->has_new_database;
 }

@@ -17,8 +17,6 @@ struct restore_plan {
     bool may_be_undone;                 /* a restore to an unknown commit precedes those */
     bool has_new_database;              /* one that began empty has the original's path */
     const struct timeline_log *rival;   /* of a later history, which forks before the backup */
-    const struct timeline_log *ignored; /* the first log of a copy that was left out */
-    bool ends_in_open_log;              /* `missing` is the last log, and its writer has it */
     uint64_t other_histories;
 };
 
@@ -38,12 +36,9 @@ struct restore_report {
     char warning[RESTORE_WARNING_BYTES]; /* why the result may lack commits, or "" */
 };
 
-/*
- * SDB_INVALID if the target is ambiguous. SDB_NOTFOUND if the history that it names is unknown.
- * With `prefers_original`, restored copies that are known not to have replaced it are left out.
- */
+/* SDB_INVALID if the target is ambiguous. SDB_NOTFOUND if the history that it names is unknown. */
 SDB_MUST_USE sdb_status sdb__restore_plan(struct timeline *timeline,
-                                          const sdb_restore_options *target, bool prefers_original,
+                                          const sdb_restore_options *target,
                                           struct restore_plan *out_plan);
 
 /* After SDB_INVALID from that call: reports the histories, and keeps its message. */

@@ -12,7 +12,6 @@
 #include "engine/pager/archive_mark.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/dict.h"
-#include "index/kv/core/value_packing.h"
 #include "index/kv/extras/unlogged_copy.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/recovery/db_history.h"
@@ -261,7 +260,6 @@ static sdb_status fill_database(struct salvage_copy *c)
     c->db->last_commit = super->sequence ? super->commit : 1; /* it is unknown if guessed */
     atomic_store(&c->db->visible, c->db->last_commit);
     sdb__pager_need_feature(c->db->pager, super->features & sql_features);
-    sdb__value_packing_inherit(c->db, super->features);
     TRY(create_keyspaces(c));
     TRY(report_unconfirmed_entries(c));
     TRY(copy_entries(c));

@@ -142,7 +142,7 @@ typedef sdb_status (*value_write_fn)(sdb_db *db, const struct kv_op *put, struct
 
 static sdb_status write_put_value(sdb_db *db, const struct kv_op *put, struct extent *out)
 {
-    return sdb__extent_write_value(db->pager, sdb__value_packing(db, put->keyspace, false),
+    return sdb__extent_write_value(db->pager, sdb__value_packing(db, put->keyspace),
                                    put->value.data, put->value.size, out);
 }
 

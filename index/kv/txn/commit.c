@@ -192,7 +192,7 @@ static sdb_status choose_packing(struct extent_writer *writer, uint32_t keyspace
     writer->keyspace = keyspace;
     if (!sdb__keyspace_value_packing(writer->db, keyspace, &writer->how) && writer->catalog)
         TRY(sdb__commit_each_op(writer->catalog, find_created_packing, writer));
-    if (writer->how.algorithm && !sdb__values_may_be_packed(writer->db, true))
+    if (writer->how.algorithm && !sdb__values_may_be_packed(writer->db))
         writer->how = packing_of_settings(0);
     return SDB_OK;
 }
@@ -248,7 +248,7 @@ static sdb_status spill_lacks_compression(const struct commit *c, const struct s
 
     if (c->catalog) TRY(sdb__commit_each_op(c->catalog, find_created_packing, &search));
     *out_lacks = (spill->has_raw_values || search.how.algorithm) &&
-                 sdb__values_may_be_packed(c->db, true) && !MUTANT(spilled_values_stay_raw);
+                 sdb__values_may_be_packed(c->db) && !MUTANT(spilled_values_stay_raw);
     return SDB_OK;
 }
 

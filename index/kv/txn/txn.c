@@ -39,7 +39,6 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
-#include "engine/legacy/behaviors.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/catalog_change.h"
 #include "index/kv/core/edit_stamp.h"
@@ -177,7 +176,6 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     txn->hooks = NULL; /* a call on the ended transaction may have added one before it failed */
     txn->must_abort = false;
     txn->writes.indexed = !(flags & SDB_TXN_BATCH);
-    txn->writes.keeps_unread = flags && legacy_has(db->legacy, LEGACY_CHANGE_STREAMS);
     txn->writes.forgetting =
         (struct forgetting){.txn = flags & SDB_TXN_FORGET_DELETED ? txn : NULL};
     begin_reads(txn);
@@ -278,7 +276,6 @@ static inline sdb_status tidy(sdb_db *db, bool has_written)
 
 sdb_status sdb__txn_lost_keyspace(const sdb_txn *txn)
 {
-    if (legacy_has(txn->db->legacy, LEGACY_DROPPED_KEYSPACE_STATUS)) return SDB_NOTFOUND;
     if (txn->flags & SDB_TXN_BATCH)
         return sdb__status_add(SDB_BUSY, "not committed; open the keyspace again and retry");
     atomic_fetch_add_explicit(&txn->db->conflicts, 1, memory_order_relaxed);

@@ -22,7 +22,6 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/pager/backup_mark.h"
 #include "engine/pager/change_buffer.h"
 #include "engine/pager/dirty_extents.h"
@@ -281,7 +280,7 @@ bool sdb__db_may_use_feature(sdb_db *db, uint32_t feature)
     uint64_t is_refused = 0;
 
     sdb__status_aside_begin();
-    /* If the owner cannot answer, as one of an older release, sdb__db_need_feature decides. */
+    /* If the owner cannot answer, sdb__db_need_feature decides. */
     if (db_reads_as_guest(db))
         (void)!GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = ADMIN_FEATURE_QUERY | feature,
                            .result = &is_refused);
@@ -420,7 +419,7 @@ sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top)
 
     TRY(sdb__keyspace_tidy(keyspace));
     if (!db->has_workers) return SDB_OK;
-    urgency = legacy_has(db->legacy, LEGACY_CHANGE_STREAMS) ? RECLAIM_LATER : reclaim_urgency(db);
+    urgency = reclaim_urgency(db);
     if (urgency == RECLAIM_LATER && !is_cheap &&
         atomic_load(&db->merged_since) / MERGED_TIMES < due)
         return SDB_OK;

@@ -77,7 +77,6 @@ struct write_set {
     bool indexed;
     bool merge_subsumes; /* the merge being added replaces one that is the last on its key */
     bool has_replaced;   /* some operation in memory may be superseded */
-    bool keeps_unread;   /* operations are not indexed just to find those that repeat a key */
     bool may_not_rise;   /* false: each operation is a put above all before it in its keyspace */
     bool has_missed;     /* the last sdb__writes_find has not found the key with `missed_hash` */
     uint32_t missed_hash;

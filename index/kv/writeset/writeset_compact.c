@@ -136,7 +136,7 @@ static sdb_status index_if_keys_repeat(struct write_set *w)
     uint8_t *bitmap;
 
     /* A few bytes of deletions may have replaced many of large values. */
-    if (w->keeps_unread || w->unordered_bytes <= (w->large ? 0 : w->chunk_bytes / 4)) return SDB_OK;
+    if (w->unordered_bytes <= (w->large ? 0 : w->chunk_bytes / 4)) return SDB_OK;
     while (size < w->count - w->spilled) size *= 2;
     bitmap = sdb__mem_zalloc(w->allocator, size, 1);
     if (!bitmap) return SDB_NOMEM;
@@ -223,7 +223,6 @@ static sdb_status replace_by_copy(struct write_set *w, const struct write_census
     *w = copy;
     sdb__writes_may_spill(w, old.pager, old.limit_bytes, old.spilled_bytes);
     w->merge_subsumes = old.merge_subsumes;
-    w->keeps_unread = old.keeps_unread;
     w->forgetting = old.forgetting;
     w->large = old.large < w->count ? old.large : w->count;
     w->dropped_bytes = old.dropped_bytes + (old.bytes - w->bytes);

@@ -191,8 +191,7 @@ sdb_status sdb__writes_settle(struct write_set *w)
     if (!w->unordered_bytes && !w->has_replaced) return SDB_OK;
     assert(w->indexed);
     sdb__writes_unmark(w, 0);
-    if (w->unordered_bytes && (w->late_count || w->passed_count) && w->bytes > UNSEARCHED_BYTES &&
-        !w->keeps_unread)
+    if (w->unordered_bytes && (w->late_count || w->passed_count) && w->bytes > UNSEARCHED_BYTES)
         TRY(supersede_unindexed(w));
     w->unordered_bytes = 0;
     drop_superseded(w);

@@ -227,29 +227,21 @@ START_TEST(a_commit_that_loses_its_keyspace_can_be_retried)
 }
 END_TEST
 
-START_TEST(dropped_keyspace_status_reports_a_lost_keyspace_as_not_found)
+START_TEST(the_reserved_option_refuses_a_removed_behavior)
 {
-    static const unsigned flags[] = {SDB_TXN_WRITE, SDB_TXN_BATCH};
-    char compatibility[] = "dropped_keyspace_status";
+    const sdb_restore_options restore = {.size = sizeof restore,
+                                         .compatibility = "lenient_restore"};
     struct handles h;
     sdb_db *db;
 
     handles_open(&h, 0);
-    h.options.compatibility = "0.2";
-    SAYS(sdb_open(kv_in(&h.folder, "a"), &h.options, &db), SDB_INVALID, "compatibility must be");
-    h.options.compatibility = compatibility;
-    OK(sdb_open(kv_in(&h.folder, _i ? "a" : "b"), &h.options, &db));
-    compatibility[0] = '\0';
-    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
-        sdb_keyspace *a = kv_keyspace(db, "a"), *kept = kv_keyspace(db, "kept");
-        sdb_txn *txn = kv_begin(db, flags[i]);
-
-        OK(sdb_put(txn, kept, TEXT("k"), TEXT("lost")));
-        OK(sdb_put(txn, a, TEXT("k"), TEXT("lost")));
-        OK(sdb_keyspace_drop(_i ? kv_keyspace(h.other, "a") : a));
-        SAYS(sdb_txn_commit(txn), SDB_NOTFOUND, "dropped");
-        kv_expect(kept, "k", NULL);
-    }
+    h.options.compatibility = "dropped_keyspace_status";
+    SAYS(sdb_open(kv_in(&h.folder, "b"), &h.options, &db), SDB_INVALID, "changelog");
+    SAYS(sdb_restore(kv_in(&h.folder, "a"), kv_in(&h.folder, "b"), &restore, NULL), SDB_INVALID,
+         "changelog");
+    h.options.compatibility = "0.4"; /* the name of the default */
+    h.options.flags |= SDB_OPEN_MUST_MAKE;
+    OK(sdb_open(kv_in(&h.folder, "b"), &h.options, &db));
     OK(sdb_close(db));
     handles_close(&h);
 }
@@ -412,17 +404,16 @@ START_TEST(a_change_stream_shows_drops_then_creates_then_data)
 }
 END_TEST
 
-START_TEST(change_streams_keeps_writes_that_replace_each_other)
+START_TEST(a_change_stream_gets_only_the_last_write_of_a_key)
 {
     enum { WRITES = 20000 };
-    const bool is_guest = _i % 2, is_legacy = _i / 2;
+    const bool is_guest = _i;
     sdb_committed commit;
     sdb_changes *changes;
     struct handles h;
     sdb_db *dbs[2];
 
     handles_open(&h, 0);
-    h.options.compatibility = is_legacy ? "change_streams" : NULL;
     h.options.txn_memory_bytes = 0;
     for (int i = 0; i < 2; i++) OK(sdb_open(kv_in(&h.folder, "b"), &h.options, &dbs[i]));
     sdb_keyspace *a = kv_keyspace(dbs[is_guest], "a");
@@ -436,7 +427,7 @@ START_TEST(change_streams_keeps_writes_that_replace_each_other)
     OK(sdb_sync(dbs[0]));
     do OK(sdb_changes_next(changes, 0, &commit));
     while (commit.count == 0); /* a guest's first commit is internal */
-    ck_assert_uint_eq(commit.count, is_legacy ? WRITES : 1);
+    ck_assert_uint_eq(commit.count, 1);
     sdb_changes_close(changes);
     for (int i = 2; i--;) OK(sdb_close(dbs[i]));
     handles_close(&h);
@@ -491,13 +482,13 @@ void add_keyspace_cases(TCase *cases)
     tcase_add_loop_test(cases, a_savepoint_undoes_creates_and_drops, 0, 2);
     tcase_add_loop_test(cases, concurrent_changes_conflict, 0, 2);
     tcase_add_loop_test(cases, a_commit_that_loses_its_keyspace_can_be_retried, 0, 2);
-    tcase_add_loop_test(cases, dropped_keyspace_status_reports_a_lost_keyspace_as_not_found, 0, 2);
+    tcase_add_test(cases, the_reserved_option_refuses_a_removed_behavior);
     tcase_add_loop_test(cases, a_writer_beside_a_swap_runs_again, 0, 4);
     tcase_add_test(cases, a_commit_without_its_directory_fails);
     tcase_add_loop_test(cases, what_is_unsupported_is_refused_by_name, 0, 2);
     tcase_add_loop_test(cases, a_fault_leaves_all_changes_or_none, 0, 2);
     tcase_add_test(cases, aborted_creates_keep_no_memory);
     tcase_add_loop_test(cases, a_change_stream_shows_drops_then_creates_then_data, 0, 2);
-    tcase_add_loop_test(cases, change_streams_keeps_writes_that_replace_each_other, 0, 4);
+    tcase_add_loop_test(cases, a_change_stream_gets_only_the_last_write_of_a_key, 0, 2);
     tcase_add_loop_test(cases, a_locking_read_conflicts_only_on_its_key, 0, MODES);
 }

@@ -24,13 +24,12 @@ static sdb_recover_result recover_to(const char *name)
 }
 
 /* Puts the samples, copies the database, and opens the copy in its place. */
-static void copy_samples(enum copy_kind kind, const char *compatibility)
+static void copy_samples(enum copy_kind kind)
 {
     sdb_db *snapshot;
 
     if (kind == BY_INCREMENT) OK(sdb_backup(db, in_folder("copy"), NULL, NULL));
     put_samples();
-    options.compatibility = compatibility;
     open_file(KV_PATH);
     if (kind == BY_BACKUP) OK(sdb_backup(db, in_folder("copy"), NULL, NULL));
     if (kind == BY_INCREMENT) OK(sdb_backup_incremental(db, in_folder("copy"), NULL, NULL, NULL));
@@ -52,25 +51,8 @@ static void copy_samples(enum copy_kind kind, const char *compatibility)
 START_TEST(a_copy_keeps_values_compressed)
 {
     create_database(_i % VARIANTS);
-    copy_samples((enum copy_kind)(_i / VARIANTS), NULL);
+    copy_samples((enum copy_kind)(_i / VARIANTS));
     ck_assert(has_feature() && is_compressed(15) && is_compressed(23));
-}
-END_TEST
-
-START_TEST(a_copy_of_an_older_file_keeps_its_format)
-{
-    options.compatibility = "raw_large_values";
-    create_database(_i % 2 ? WITH_LSM : 0);
-    copy_samples((enum copy_kind)(_i / 2), NULL);
-    ck_assert(!has_feature());
-}
-END_TEST
-
-START_TEST(a_clean_copy_can_return_to_the_older_format)
-{
-    create_database(_i);
-    copy_samples(BY_CLEAN_COPY, "raw_large_values");
-    ck_assert(!has_feature());
 }
 END_TEST
 
@@ -98,7 +80,7 @@ START_TEST(changes_of_the_key_do_not_enlarge_values)
 }
 END_TEST
 
-START_TEST(a_replay_compresses_only_if_the_file_has_the_feature)
+START_TEST(a_replay_compresses_values)
 {
     struct kv_folder original = folder;
 
@@ -114,7 +96,7 @@ START_TEST(a_replay_compresses_only_if_the_file_has_the_feature)
     ck_assert_uint_gt(kv_stats(db).recovered_commits, 0);
     expect_value(NULL, TEXT_VALUE, SIZE);
     open_file(KV_PATH);
-    ck_assert(has_feature() == _i && is_compressed(TEXT_VALUE) == _i);
+    ck_assert(has_feature() && is_compressed(TEXT_VALUE));
 }
 END_TEST
 
@@ -259,10 +241,8 @@ int main(void)
     tcase_add_checked_fixture(cases, make_folder, remove_folder);
     tcase_set_timeout(cases, 60);
     tcase_add_loop_test(cases, a_copy_keeps_values_compressed, 0, COPY_KINDS * VARIANTS);
-    tcase_add_loop_test(cases, a_copy_of_an_older_file_keeps_its_format, 0, COPY_KINDS * 2);
-    tcase_add_loop_test(cases, a_clean_copy_can_return_to_the_older_format, 0, WITH_KEY);
     tcase_add_test(cases, changes_of_the_key_do_not_enlarge_values);
-    tcase_add_loop_test(cases, a_replay_compresses_only_if_the_file_has_the_feature, 0, 2);
+    tcase_add_loop_test(cases, a_replay_compresses_values, 0, 2);
     tcase_add_loop_test(cases, damage_is_reported_and_costs_one_value, 0, 12);
     tcase_add_test(cases, a_damaged_range_is_reported);
     tcase_add_test(cases, recovery_finds_values_whose_addresses_are_lost);

@@ -65,27 +65,6 @@ START_TEST(a_saving_of_less_than_an_eighth_is_not_taken)
 }
 END_TEST
 
-START_TEST(the_behavior_of_earlier_releases_stores_them_uncompressed)
-{
-    static const char *const settings[] = {"raw_large_values", "0.5.0", "0.4.0", "0.3"};
-
-    options.compatibility = settings[_i];
-    options.txn_memory_bytes = MIB;
-    create_database(0);
-    put_samples();
-    open_file(KV_PATH);
-    ck_assert(!has_feature());
-    options.compatibility = NULL;
-    open_file(KV_PATH);
-    put_value(NULL, 300, SIZE);
-    options.compatibility = settings[_i];
-    open_file(KV_PATH);
-    put_value(NULL, 303, SIZE);
-    ck_assert(is_compressed(300) && !is_compressed(303));
-    expect_value(NULL, 300, SIZE);
-}
-END_TEST
-
 static void expect_part(sdb_txn *txn, unsigned number, const uint8_t *whole, size_t whole_size,
                         size_t offset, size_t size)
 {
@@ -320,7 +299,6 @@ int main(void)
     tcase_add_loop_test(cases, values_of_all_sizes_shrink_unless_they_are_random, 0, VARIANTS);
     tcase_add_loop_test(cases, the_feature_is_stored_only_with_a_compressed_value, 0, WITH_KEY);
     tcase_add_loop_test(cases, a_saving_of_less_than_an_eighth_is_not_taken, 0, 2);
-    tcase_add_loop_test(cases, the_behavior_of_earlier_releases_stores_them_uncompressed, 0, 4);
     tcase_add_loop_test(cases, a_range_reads_only_its_pieces, 0, VARIANTS);
     tcase_add_loop_test(cases, a_snapshot_reads_its_version_while_the_file_is_vacuumed, 0,
                         VARIANTS);
