@@ -272,7 +272,12 @@ SDB_API SDB_MUST_USE sdb_status sdb_keyspace_next(sdb_db *db, const char *after,
 
 enum {
     SDB_TXN_READ = 0,       /* changes answer SDB_READONLY */
-    SDB_TXN_WRITE = 1 << 0, /* reads and writes, with conflict detection */
+    /*
+     * Reads and writes, with conflict detection. Beyond 1,024 keys that it has created and deleted,
+     * it forgets them: they take no memory, reach no change stream, and cause no conflict unless it
+     * is serializable (docs/engine/transactions.md).
+     */
+    SDB_TXN_WRITE = 1 << 0,
     SDB_TXN_BATCH = 1 << 1, /* writes only, blind: never conflicts, reads answer SDB_INVALID */
     /*
      * With WRITE: conflicts also with what it reads. The commit answers SDB_CONFLICT if another

@@ -39,13 +39,6 @@ extern "C" {
 #define SDB_TXN_KEYSPACE_CHANGES_MAX 1024u
 
 /*
- * A flag for sdb_txn_begin and sdb_txn_run, with SDB_TXN_WRITE. The transaction may forget keys
- * that it has created and deleted, beyond 1,024 of them. They then take no memory, reach no change
- * stream, and cause no conflict unless it is serializable (docs/engine/transactions.md).
- */
-#define SDB_TXN_FORGET_DELETED (1u << 3)
-
-/*
  * Creates an empty keyspace. `name` and `options` are as for sdb_keyspace_make. SDB_EXISTS: the
  * name is in use. The commit returns SDB_CONFLICT if another one has taken the name meanwhile.
  */

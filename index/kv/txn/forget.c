@@ -2,9 +2,6 @@
 /*
  * forget.c: decides which created and deleted keys a transaction forgets (writeset/forgetting.h).
  *
- * Only SDB_TXN_FORGET_DELETED turns this on. Other writers can observe it, and so can a change
- * stream, even one that is opened after the commit.
- *
  * A scan of the snapshot finds the next existing key, so one seek answers for all keys before that.
  *
  * If another transaction commits a forgotten key meanwhile, its value stays. Under snapshot

@@ -167,7 +167,7 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     }
     txn->holds_file = holds_file;
     txn->priority_hold = priority_hold;
-    txn->flags = flags & ~SDB_TXN_FORGET_DELETED; /* which a guest must not send to its owner */
+    txn->flags = flags;
     txn->durability = SDB_DURABILITY_DEFAULT;
     txn->own_ms = 0;
     txn->expiry.time_ms = time_ms;
@@ -176,8 +176,7 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     txn->hooks = NULL; /* a call on the ended transaction may have added one before it failed */
     txn->must_abort = false;
     txn->writes.indexed = !(flags & SDB_TXN_BATCH);
-    txn->writes.forgetting =
-        (struct forgetting){.txn = flags & SDB_TXN_FORGET_DELETED ? txn : NULL};
+    txn->writes.forgetting = (struct forgetting){.txn = can_conflict(flags) ? txn : NULL};
     begin_reads(txn);
     if (db->host && flags && txn->has_snapshot) sdb__host_publish_writer(txn);
     status = db->guest ? sdb__guest_begin(txn, like) : SDB_OK;
@@ -194,11 +193,13 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
 
 sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
 {
+    /* Compiled programs may pass this bit to have deleted keys forgotten. Never reuse it. */
+    const unsigned retired_flag = 1u << 3;
+
     if (!db || !out_txn) return FAIL(SDB_INVALID, "sdb_txn_begin: an argument is NULL");
-    if (flags & ~(SDB_TXN_WRITE | SDB_TXN_BATCH | SDB_TXN_SERIALIZABLE | SDB_TXN_FORGET_DELETED))
+    flags &= ~retired_flag;
+    if (flags & ~(unsigned)(SDB_TXN_WRITE | SDB_TXN_BATCH | SDB_TXN_SERIALIZABLE))
         return FAIL(SDB_INVALID, "sdb_txn_begin: unknown flags %#x", flags);
-    if (flags & SDB_TXN_FORGET_DELETED && !can_conflict(flags))
-        return FAIL(SDB_INVALID, "SDB_TXN_FORGET_DELETED needs SDB_TXN_WRITE, and no batch");
     assert(sdb__thread_may_wait());
     if (flags && (db->options.flags & SDB_OPEN_LAZY)) sdb__share_end_laziness(db);
     if (can_conflict(flags) && priority_is_taken(db)) TRY(sdb__priority_before_begin(db));

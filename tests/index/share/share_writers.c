@@ -305,7 +305,7 @@ START_TEST(writer_forgets_the_rows_that_it_has_replaced)
     const char *replace = "REPLACE INTO t SELECT value % 10, value FROM generate_series(1, 10000)";
 
     open_writers(_i, "CREATE TABLE t(k UNIQUE, v); INSERT INTO t VALUES (3, 0)");
-    share_run(the.sql, "PRAGMA forget_deleted = ON; BEGIN; UPDATE t SET v = -1");
+    share_run(the.sql, "BEGIN; UPDATE t SET v = -1");
     share_run(the.sql, replace);
     change_owner(_i);
     share_run(the.sql, replace);

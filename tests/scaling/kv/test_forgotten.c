@@ -3,6 +3,7 @@
  * test_forgotten.c: on request, a large transaction forgets the keys that it has created and
  * deleted, and no others. A queue in it costs the same at any length.
  */
+#include <sdb/prepared.h>
 #include <sdb/txn.h>
 
 #include "engine/base/clock.h"
@@ -12,7 +13,6 @@
 #include "tests/index/kv/kv_fixture.h"
 
 enum { KEYS = 200, MARKS_MAX = 4, KEPT = 1024, CHURN = 60000 };
-enum { FORGETS = SDB_TXN_WRITE | SDB_TXN_FORGET_DELETED };
 enum { TREE, UNREAD, LSM, KEYSPACES };
 
 /* The value of each key; 0: it has none. */
@@ -102,7 +102,7 @@ static void churn(sdb_txn *txn, int keyspace, uint64_t first, uint64_t count)
 /* A transaction that has used up the deletions that are always kept. */
 static sdb_txn *begin_forgetful(void)
 {
-    sdb_txn *txn = kv_begin(db, FORGETS);
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
 
     txn->writes.forgetting.kept = KEPT;
     return txn;
@@ -223,7 +223,7 @@ START_TEST(created_and_deleted_keys_take_bounded_memory)
 
     open_with(0);
     put(NULL, keyspace, CHURN / 2, 1);
-    sdb_txn *txn = kv_begin(db, FORGETS);
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
 
     if (has_outer) OK(sdb_savepoint_set(txn, &outer));
     for (uint64_t i = 10; i < CHURN; i++) {
@@ -269,7 +269,7 @@ END_TEST
 START_TEST(a_keyspace_that_the_transaction_created_forgets_too)
 {
     open_with(0);
-    sdb_txn *txn = kv_begin(db, FORGETS);
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
 
     OK(sdb_txn_keyspace_create(txn, "new", NULL, &keyspaces[TREE]));
     churn(txn, TREE, 0, CHURN);
@@ -384,20 +384,6 @@ START_TEST(an_expired_value_is_still_deleted)
 }
 END_TEST
 
-START_TEST(by_default_the_log_gets_every_deletion)
-{
-    open_with(0);
-    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
-
-    for (uint64_t i = 0; i < CHURN; i++) {
-        put(txn, TREE, i, 1);
-        MUST(sdb_del(txn, keyspaces[TREE], key_of(i)));
-    }
-    ck_assert_uint_ge(commit_and_count_log(txn), (uint64_t)CHURN * 12);
-    check_and_close();
-}
-END_TEST
-
 START_TEST(compaction_without_memory_loses_nothing)
 {
     long left = 0;
@@ -431,7 +417,7 @@ START_TEST(a_forgotten_key_stays_as_another_transaction_has_put_it)
     const uint64_t number = (uint64_t)2 * KEPT;
 
     open_with(0);
-    sdb_txn *txn = kv_begin(db, FORGETS | (is_serializable ? SDB_TXN_SERIALIZABLE : 0));
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE | (is_serializable ? SDB_TXN_SERIALIZABLE : 0));
 
     if (is_early) put(NULL, keyspace, number, 7);
     churn(txn, keyspace, 0, CHURN);
@@ -447,7 +433,7 @@ START_TEST(a_kept_deletion_still_conflicts)
 {
     open_with(0);
     if (_i == 2) put(NULL, TREE, 1, 1);
-    sdb_txn *txn = _i ? begin_forgetful() : kv_begin(db, FORGETS);
+    sdb_txn *txn = _i ? begin_forgetful() : kv_begin(db, SDB_TXN_WRITE);
 
     if (_i == 2) del(NULL, TREE, 1);
     if (_i == 3) sdb__txn_keep_deletions(txn);
@@ -463,27 +449,42 @@ START_TEST(a_kept_deletion_still_conflicts)
 }
 END_TEST
 
-/* Either transaction commits first. */
-START_TEST(by_default_every_key_conflicts)
-{
-    open_with(0);
-    sdb_txn *txns[] = {kv_begin(db, SDB_TXN_WRITE), kv_begin(db, SDB_TXN_WRITE)};
-
-    churn(txns[0], TREE, 0, CHURN);
-    put(txns[1], TREE, (uint64_t)2 * KEPT, 7);
-    OK(sdb_txn_commit(txns[_i]));
-    IS(sdb_txn_commit(txns[1 - _i]), SDB_CONFLICT);
-    check_and_close();
-}
-END_TEST
-
-START_TEST(only_a_writer_that_can_conflict_takes_the_flag)
+START_TEST(a_program_may_still_pass_the_retired_flag)
 {
     sdb_txn *txn;
 
     open_with(0);
-    IS(sdb_txn_begin(db, SDB_TXN_FORGET_DELETED, &txn), SDB_INVALID);
-    IS(sdb_txn_begin(db, FORGETS | SDB_TXN_BATCH, &txn), SDB_INVALID);
+    IS(sdb_txn_begin(db, SDB_TXN_WRITE | 1u << 4, &txn), SDB_INVALID);
+    txn = kv_begin(db, SDB_TXN_WRITE | 1u << 3);
+    ck_assert_uint_eq(txn->flags, SDB_TXN_WRITE); /* an owner would refuse the bit */
+    churn(txn, TREE, 0, CHURN);
+    ck_assert_uint_lt(txn->writes.count, CHURN);
+    OK(sdb_txn_commit(txn));
+    check_and_close();
+}
+END_TEST
+
+/* The other transaction commits before or after this one is prepared. */
+START_TEST(a_prepared_transaction_leaves_a_forgotten_key_to_others)
+{
+    const bool is_early = _i > 0, is_serializable = _i == 2;
+    const uint64_t number = (uint64_t)2 * KEPT;
+
+    open_with(0);
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE | (is_serializable ? SDB_TXN_SERIALIZABLE : 0));
+
+    churn(txn, TREE, 0, CHURN);
+    put(txn, LSM, 1, 5);
+    if (is_early) put(NULL, TREE, number, 7);
+    if (is_serializable) {
+        IS(sdb_txn_prepare(txn, "p"), SDB_CONFLICT);
+    } else {
+        OK(sdb_txn_prepare(txn, "p"));
+        if (!is_early) put(NULL, TREE, number, 7);
+        OK(sdb_prepared_commit(db, "p"));
+        ck_assert_uint_eq(get_committed(LSM, 1), 5);
+    }
+    ck_assert_uint_eq(get_committed(TREE, number), 7);
     check_and_close();
 }
 END_TEST
@@ -532,12 +533,12 @@ static uint64_t count_search_bytes(const struct spill *s)
 }
 
 /* Two keyspaces alternate, as a table and its index do. */
-static struct queue_cost run_queue(uint64_t length, bool deletes_ranges, unsigned flags)
+static struct queue_cost run_queue(uint64_t length, bool deletes_ranges)
 {
     uint64_t search_bytes = 0;
 
     open_with((uint64_t)128 * KIB);
-    sdb_txn *txn = kv_begin(db, flags);
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
 
     for (uint64_t i = 0; i < 2 * length; i++) put(txn, (int)(i % 2), i / 2 * 2, 1);
     const uint64_t before = kv_stats(db).bytes_read;
@@ -560,9 +561,8 @@ static struct queue_cost run_queue(uint64_t length, bool deletes_ranges, unsigne
 
 START_TEST(a_spilled_queue_costs_little_at_any_length)
 {
-    const unsigned flags = _i & 2 ? FORGETS : SDB_TXN_WRITE;
-    const struct queue_cost small = run_queue(1500, _i & 1, flags);
-    const struct queue_cost large = run_queue(12000, _i & 1, flags);
+    const struct queue_cost small = run_queue(1500, _i);
+    const struct queue_cost large = run_queue(12000, _i);
 
     ck_assert_uint_lt(large.file_bytes, SPILL_FRESH / 4);
     ck_assert_uint_lt(large.search_bytes, 3 * small.search_bytes);
@@ -587,16 +587,15 @@ int main(void)
     tcase_add_test(kept, a_deletion_still_hides_a_value_too_large_to_hold_back);
     tcase_add_loop_test(kept, a_transaction_that_leaves_nothing_has_still_changed, 0, 2);
     tcase_add_test(kept, an_expired_value_is_still_deleted);
-    tcase_add_test(kept, by_default_the_log_gets_every_deletion);
     tcase_add_loop_test(kept, compaction_without_memory_loses_nothing, 0, 2);
     suite_add_tcase(suite, kept);
     tcase_add_loop_test(others, a_forgotten_key_stays_as_another_transaction_has_put_it, 0, 8);
     tcase_add_loop_test(others, a_kept_deletion_still_conflicts, 0, 4);
-    tcase_add_loop_test(others, by_default_every_key_conflicts, 0, 2);
-    tcase_add_test(others, only_a_writer_that_can_conflict_takes_the_flag);
+    tcase_add_test(others, a_program_may_still_pass_the_retired_flag);
+    tcase_add_loop_test(others, a_prepared_transaction_leaves_a_forgotten_key_to_others, 0, 3);
     tcase_add_test(others, a_lock_on_a_created_key_still_conflicts);
     suite_add_tcase(suite, others);
-    tcase_add_loop_test(queues, a_spilled_queue_costs_little_at_any_length, 0, 4);
+    tcase_add_loop_test(queues, a_spilled_queue_costs_little_at_any_length, 0, 2);
     suite_add_tcase(suite, queues);
     return kv_main(suite);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_forgotten_rows.c: with forget_deleted, created and deleted rows leave nothing behind. */
+/* test_forgotten_rows.c: created and deleted rows leave nothing behind. */
 #include "index/kv/core/txn_state.h"
 #include "tests/sql/sql_fixture.h"
 
@@ -17,7 +17,6 @@ static void setup(void)
     db = kv_open(io, &options);
     OK(sdb_sql_open(db, NULL, &sql));
     OK(sdb_sql_open(db, NULL, &other));
-    DO("PRAGMA forget_deleted = ON");
 }
 
 static void teardown(void)
@@ -82,6 +81,19 @@ START_TEST(the_write_set_follows_the_rows_that_are_left)
 }
 END_TEST
 
+/* Each REPLACE takes a new rowid. The statement is its own transaction. */
+START_TEST(a_statement_logs_only_the_rows_that_are_left)
+{
+    DO("CREATE TABLE t(k TEXT PRIMARY KEY, v)");
+    const uint64_t before = kv_stats(db).log_body_bytes;
+
+    DO("REPLACE INTO t SELECT 'k' || (value % 100), value FROM generate_series(1, 200000)");
+    GIVES("SELECT count(*), max(v) FROM t", "100|200000");
+    ck_assert_uint_lt(kv_stats(db).log_body_bytes - before, 200000); /* under a byte each */
+    ck_assert_uint_eq(kv_stats(db).spilled_bytes, 0);
+}
+END_TEST
+
 START_TEST(a_savepoint_keeps_the_rows_that_it_needs)
 {
     DO(schemas[_i]);
@@ -98,17 +110,6 @@ START_TEST(a_row_of_another_transaction_keeps_its_index_entries)
     replace_rows();
     ck_assert_str_eq(sql_rows(other, "INSERT INTO t VALUES (20000, 'other', 20000)"), "");
     GIVES("COMMIT; SELECT id, k FROM t WHERE v = 20000", "20000|other");
-}
-END_TEST
-
-START_TEST(by_default_a_deleted_row_conflicts)
-{
-    DO(schemas[_i]);
-    ck_assert_str_eq(sql_rows(other, "PRAGMA forget_deleted"), "0");
-    DO("PRAGMA forget_deleted = OFF; BEGIN");
-    replace_rows();
-    ck_assert_str_eq(sql_rows(other, "INSERT INTO t VALUES (20000, 'other', 20000)"), "");
-    BALKS("COMMIT", "SDB_CONFLICT");
 }
 END_TEST
 
@@ -142,9 +143,9 @@ int main(void)
 
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_add_loop_test(cases, the_write_set_follows_the_rows_that_are_left, 0, 4 * SCHEMAS);
+    tcase_add_test(cases, a_statement_logs_only_the_rows_that_are_left);
     tcase_add_loop_test(cases, a_savepoint_keeps_the_rows_that_it_needs, 0, SCHEMAS);
     tcase_add_loop_test(cases, a_row_of_another_transaction_keeps_its_index_entries, 0, SCHEMAS);
-    tcase_add_loop_test(cases, by_default_a_deleted_row_conflicts, 0, SCHEMAS);
     tcase_add_loop_test(cases, a_row_that_is_left_still_conflicts, 0, SCHEMAS);
     tcase_add_test(cases, a_transaction_that_writes_a_model_still_conflicts);
     suite_add_tcase(suite, cases);

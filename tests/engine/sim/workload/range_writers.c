@@ -214,9 +214,8 @@ static bool add_head(struct writer *w, sdb_txn *txn, struct version *version)
 
 static void write_transaction(struct writer *w, struct version *version)
 {
-    const unsigned writes = SDB_TXN_WRITE | (version->id % 4 ? SDB_TXN_FORGET_DELETED : 0);
     const unsigned flags = version->is_blind ? SDB_TXN_BATCH
-                           : sim_one_in(3)   ? writes | SDB_TXN_SERIALIZABLE : writes;
+                           : sim_one_in(3)   ? SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE : SDB_TXN_WRITE;
     struct range_view view = {w->model, w->client, .keyspace = w->keyspace, .range = w->number,
                               .entries = version->entries};
 
