@@ -7,6 +7,9 @@
  * pass the lowest one here as a *limit*. sdb__db_need_feature (above.h) refuses a feature above a
  * limit, unless the database already uses a feature of that level.
  *
+ * A release runs beside the one before it, and no older one. A reader below FORMAT_LEVEL_OLDEST is
+ * refused by its service, so no limit is lower, and the features up to that level never wait.
+ *
  * A release with a new replicated format adds a level to the enum, and a row to format_level.c.
  * Any thread may call these functions. docs/format/replication.md lists the levels.
  */
@@ -20,32 +23,25 @@
 
 /* The numbers are part of the protocols. A newer release may confirm a higher one. */
 enum {
-    FORMAT_LEVEL_UNKNOWN, /* not confirmed, which allows as much as the lowest level */
-    FORMAT_LEVEL_0_2,
-    FORMAT_LEVEL_0_3,
-    FORMAT_LEVEL_0_4,
-    FORMAT_LEVEL_0_5,
-    FORMAT_LEVEL_0_6,
+    FORMAT_LEVEL_UNKNOWN, /* not confirmed */
+    FORMAT_LEVEL_0_6 = 5,
     FORMAT_LEVEL_END,
     FORMAT_LEVEL_CURRENT = FORMAT_LEVEL_END - 1,
-    FORMAT_LEVEL_PIECES = FORMAT_LEVEL_0_3 /* the first that has transactions in pieces */
+    FORMAT_LEVEL_OLDEST = FORMAT_LEVEL_0_6 /* that a member or a replica may have */
 };
+enum { FORMAT_LEVEL_0_3 = 2, FORMAT_LEVEL_0_4 };
 
-/* Release 0.4.0 reads these formats but knows no bit for them, so they share one of its level. */
+/* These formats have no bit of their own, and share one that is as new. */
 enum {
     FEATURE_UNCHECKED_TABLES = FEATURE_SQL_STANDARD,
-    FEATURE_FIELD_EXPIRY = FEATURE_SQL_STANDARD, /* of Redis hashes */
-    FEATURE_JOB_DAY_RULE = FEATURE_SQL_STANDARD  /* version 3 of a job's record */
+    FEATURE_FIELD_EXPIRY = FEATURE_SQL_STANDARD,  /* of Redis hashes */
+    FEATURE_JOB_DAY_RULE = FEATURE_SQL_STANDARD,  /* version 3 of a job's record */
+    FEATURE_REPLICATED_APPENDS = FEATURE_SQL_3_54 /* in entries */
 };
 
-/* Appends in entries are in no file, so they share a bit of the first level that reads them. */
-enum { FEATURE_REPLICATED_APPENDS = FEATURE_SQL_3_54 };
-
-/* The lowest level that has all of `features`. */
+/* The lowest level that has all of `features`, and at least FORMAT_LEVEL_OLDEST. */
 unsigned sdb__format_level_of(uint32_t features);
-/* The features that `level` adds to the one below it. It must be a level of this release. */
-uint32_t sdb__format_level_features(unsigned level);
-/* The first release with this level, or "unknown" or "newer". The text is static. */
+/* The first release with this level, or "older" or "newer". The text is static. */
 const char *sdb__format_level_release(unsigned level);
 
 /* With this bit, ADMIN_NEED_FEATURE (sharing.h) only returns whether it would be refused. */
@@ -63,7 +59,7 @@ enum format_readers { READERS_MEMBERS, READERS_REPLICAS, READERS_END };
 
 /* These four do nothing, or report no limit, unless the handle has had replication open. */
 
-/* Replaces the limit of these readers. NULL: there are none. */
+/* Replaces the limit of these readers, raised to FORMAT_LEVEL_OLDEST. NULL: there are none. */
 void sdb__db_set_format_limit(sdb_db *db, enum format_readers readers,
                               const struct format_limit *limit);
 /* The limit of these readers, or this process's own level and "" if it is not lower. */
@@ -82,11 +78,15 @@ SDB_MUST_USE sdb_status sdb__db_check_feature(sdb_db *db, uint32_t feature, bool
 /* sdb__db_need_feature without that check, for data that another database has committed. */
 SDB_MUST_USE sdb_status sdb__db_mark_feature(sdb_db *db, uint32_t features);
 
-/*
- * The level that this process confirms. Tests lower it before they open a database, to stand in for
- * an older release: replicated databases then neither use nor apply a newer format.
- */
+/* The level that this process confirms. Replicated databases neither use nor apply a higher one. */
 unsigned sdb__format_level_own(void);
+
+/*
+ * For tests, to stand in for two releases with one build. The first function moves `features` to
+ * the level FORMAT_LEVEL_END, as if the next release had added them; 0 undoes that. The second
+ * chooses the release that this process is, by a level of at most FORMAT_LEVEL_END.
+ */
+void sdb__format_level_set_next(uint32_t features);
 void sdb__format_level_set_own(unsigned level);
 
 #endif

@@ -11,14 +11,12 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "index/kv/replication/replication_probe.h"
 #include "index/kv/replication/replication_time.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/txn/commit.h"
 
 enum { FIXED_HEAD = 10, HEAD_MAX = FIXED_HEAD + 4 * VARINT_MAX, CHECKSUM_BYTES = 8 };
 _Static_assert(HEAD_MAX + CHECKSUM_BYTES <= ENTRY_OVERHEAD_MAX, "a piece must fit in one entry");
-_Static_assert(HEAD_MAX + CHECKSUM_BYTES <= PROBE_ENTRY_BYTES, "a probe must fit in its room");
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
@@ -80,19 +78,6 @@ static size_t encode_head(const struct entry_head *head, uint8_t out[HEAD_MAX])
         size += sdb__varint_put(out + size, head->features);
     }
     return size;
-}
-
-sdb_slice sdb__replication_probe_entry(const struct probe_entry *probe,
-                                       uint8_t room[PROBE_ENTRY_BYTES], uint64_t *out_checksum)
-{
-    const struct entry_head head = {.flags = ENTRY_FIRST, .term = probe->term,
-                                    .previous = probe->checksum, .sequence = probe->sequence + 1,
-                                    .features = probe->features};
-    const size_t size = encode_head(&head, room);
-
-    *out_checksum = sdb__digest(room, size, 0);
-    put_u64(room + size, *out_checksum);
-    return (sdb_slice){room, size + CHECKSUM_BYTES};
 }
 
 static sdb_status begin_entry(struct entry_writer *w)

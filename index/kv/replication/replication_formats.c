@@ -2,7 +2,6 @@
 /* replication_formats.c: the format limits of a database. See index/kv/core/format_level.h. */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/pager/extent_batch.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/sharing.h"
@@ -19,6 +18,8 @@ void sdb__db_set_format_limit(sdb_db *db, enum format_readers readers,
     if (!r) return;
     (void)pthread_mutex_lock(&r->lock);
     r->limits[readers] = limit ? *limit : (struct format_limit){0};
+    if (r->limits[readers].level < FORMAT_LEVEL_OLDEST)
+        r->limits[readers].level = FORMAT_LEVEL_OLDEST;
     (void)pthread_mutex_unlock(&r->lock);
 }
 
@@ -54,7 +55,7 @@ static struct format_limit find_version(const sdb_replication *r)
     for (size_t i = 0; i < READERS_END && !MUTANT(format_ignores_old_reader); i++)
         lower_to(&version, &r->limits[i]);
     /* A reader below that level has stopped already, so waiting for it would protect nothing. */
-    if (version.level < in_use && in_use > FORMAT_LEVEL_0_2) version.level = in_use;
+    if (version.level < in_use) version.level = in_use;
     if (version.level >= sdb__format_level_own()) *version.reader = '\0';
     return version;
 }
@@ -73,15 +74,9 @@ struct format_limit sdb__db_format_version(sdb_db *db)
 
 static sdb_status refuse_level(unsigned level, const struct format_limit *version)
 {
-    const char *release = sdb__format_level_release(level);
-
-    if (version->level == FORMAT_LEVEL_UNKNOWN)
-        return FAIL(SDB_INVALID, "this needs the storage format of sdb %s, but %s has not "
-                    "confirmed any: start or remove it, and try again", release, version->reader);
-    return FAIL(SDB_INVALID, "this needs the storage format of sdb %s, but %s has confirmed only "
-                "that of %s: upgrade or remove it, and try again", release,
-                *version->reader ? version->reader : "this server",
-                sdb__format_level_release(version->level));
+    return FAIL(SDB_INVALID, "this needs the storage format of sdb %s, but %s has not confirmed "
+                "it: upgrade, start or remove it, and try again", sdb__format_level_release(level),
+                *version->reader ? version->reader : "this server");
 }
 
 static sdb_status check_feature(sdb_db *db, sdb_replication *r, uint32_t feature, bool will_use)
@@ -89,8 +84,7 @@ static sdb_status check_feature(sdb_db *db, sdb_replication *r, uint32_t feature
     const unsigned level = sdb__format_level_of(feature);
     struct format_limit version;
 
-    if (!r || level == FORMAT_LEVEL_0_2 || !(feature & ~atomic_load(&db->needed_features)))
-        return SDB_OK;
+    if (!r || !(feature & REPLICATED_FEATURES & ~atomic_load(&db->needed_features))) return SDB_OK;
     /* The write would fail, but the feature would stay, and be stated after a promotion. */
     if (db_is_follower(db)) return sdb__replication_refuse(db);
     (void)pthread_mutex_lock(&r->lock);
@@ -110,7 +104,7 @@ sdb_status sdb__db_check_feature(sdb_db *db, uint32_t feature, bool will_use)
 }
 
 /*
- * A leader stores a feature that has a level when it applies an entry that states it, as its
+ * A leader stores a replicated feature when it applies an entry that states it, as its
  * followers do. If it lost its term first, only its own file would have the feature, and the next
  * leader could admit a member that cannot read that file's snapshots.
  */
@@ -119,19 +113,14 @@ sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
     sdb_replication *r = db_is_guest(db) ? NULL : atomic_load(&db->replication);
 
     TRY(check_feature(db, r, feature, true));
-    if (!r || sdb__format_level_of(feature) == FORMAT_LEVEL_0_2 || r->role == SDB_ROLE_PRIMARY)
-        return sdb__db_mark_feature(db, feature);
+    if (!r || r->role == SDB_ROLE_PRIMARY) return sdb__db_mark_feature(db, feature);
     feature &= ~(uint32_t)REPLICATED_FEATURES; /* which no entry states */
     return feature ? sdb__db_mark_feature(db, feature) : SDB_OK;
 }
 
-/* A guest asks one by one, because an owner of release 0.4.0 would be content with any of them. */
 sdb_status sdb__db_need_features(sdb_db *db, uint32_t features)
 {
-    if (!db_is_guest(db)) TRY(sdb__db_check_feature(db, features, false));
-    for (uint32_t rest = features; rest; rest &= rest - 1)
-        TRY(sdb__db_need_feature(db, rest & (0U - rest)));
-    return SDB_OK;
+    return features ? sdb__db_need_feature(db, features) : SDB_OK;
 }
 
 sdb_status sdb__db_try_feature(sdb_db *db, uint32_t feature, bool *out_is_granted)
@@ -173,14 +162,11 @@ sdb_status sdb__replication_request_compression(sdb_db *db, const struct write_s
 {
     const struct spill *spill = writes->spill;
     struct compression_search search = {db, false};
-    bool is_granted;
 
     if ((atomic_load(&db->needed_features) & FEATURE_COMPRESSED_VALUES) ||
-        legacy_has(db->legacy, LEGACY_RAW_LARGE_VALUES) || maintenance_in_step(&db->maintenance) ||
-        (spill && spill->pager == db->pager && !spill->has_raw_values) ||
-        sdb__db_format_version(db).level < sdb__format_level_of(FEATURE_COMPRESSED_VALUES))
+        maintenance_in_step(&db->maintenance) ||
+        (spill && spill->pager == db->pager && !spill->has_raw_values))
         return SDB_OK;
     TRY(sdb__commit_each_op(writes, find_compressible_value, &search));
-    return search.is_found ? sdb__db_try_feature(db, FEATURE_COMPRESSED_VALUES, &is_granted)
-                           : SDB_OK;
+    return search.is_found ? sdb__db_need_feature(db, FEATURE_COMPRESSED_VALUES) : SDB_OK;
 }

@@ -4,8 +4,7 @@
  *
  * Before it is validated, a large transaction is replicated in *pieces*. Each piece is a commit of
  * its own, which only stores its bytes in the keyspace of the replication record. A short *join*
- * entry then commits the transaction, and deletes its pieces. Older releases refuse both kinds of
- * entry, so a leader sends them only when it is told to.
+ * entry then commits the transaction, and deletes its pieces.
  *
  * Any thread may call these functions.
  */

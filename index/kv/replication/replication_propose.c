@@ -445,7 +445,7 @@ sdb_status sdb__replication_commit(sdb_db *db, struct commit_options *options)
     if (role == SDB_ROLE_FOLLOWER) return sdb__replication_refuse(db);
     p.may_send_appends = p.writes->merges && (db->options.flags & SDB_OPEN_REPLICATE_APPENDS);
     if (p.may_send_appends && !(atomic_load(&db->needed_features) & FEATURE_REPLICATED_APPENDS))
-        TRY(sdb__db_try_feature(db, FEATURE_REPLICATED_APPENDS, &p.may_send_appends));
+        TRY(sdb__db_need_feature(db, FEATURE_REPLICATED_APPENDS));
     if (p.writes->large) TRY(sdb__replication_request_compression(db, p.writes));
     sdb__writes_init(&p.merged, db->allocator, false);
     status = role == SDB_ROLE_LEADER ? commit_as_leader(&p) : commit_as_primary(&p);

@@ -48,7 +48,7 @@ static bool defer_feature(sdb_txn *txn, uint32_t feature)
 
 sdb_status sdb__txn_need_feature(sdb_txn *txn, uint32_t feature)
 {
-    /* That names the reader, or asks an owner of release 0.4.0 in the only way that it knows. */
+    /* The second call names the reader that lacks the feature. */
     return defer_feature(txn, feature) ? SDB_OK : sdb__db_need_features(txn->db, feature);
 }
 

@@ -34,9 +34,7 @@ struct forward_probe {
     int status; /* 0 until the head of the reply has arrived */
     struct http_body body;
 
-    bool is_old_release;       /* the leader lacks the route */
-    unsigned since_request;    /* probes that have only opened a stream */
-    uint64_t ping_interval_ms; /* the leader's; 0 if it is not known to ping */
+    uint64_t ping_interval_ms; /* the leader's; 0 until a probe has passed */
     unsigned failures;         /* in a row */
     uint64_t failing_since_ns;
     char problem[320]; /* or "" */
@@ -68,18 +66,6 @@ struct seed_lookup {
     size_t count;
     bool has_names;
     char problem[256]; /* of a name that is left out, or "" */
-};
-
-/* Only releases that state their format level have this route. */
-#define CLUSTER_LEVELS_PATH "/v1/cluster/states-level"
-
-struct release_probe {
-    struct net_timer timer; /* the next probe, which ends the running one */
-    uint64_t id;
-    struct peer_connection *dial; /* until it has a stream */
-    struct net_stream *stream;
-    size_t examined;
-    bool is_old_release;
 };
 
 /* A leader counts the checks in a row in which no follower could forward to it, or one could. */
@@ -114,7 +100,6 @@ struct cluster {
     struct node_wait handover;
     struct net_timer linger_timer;
     struct forwarder forwarder;
-    struct release_probe probe;
     struct cluster_health health;
 };
 
@@ -202,11 +187,6 @@ void sdb__forward_probe_restart(struct cluster *cluster);
 void sdb__forward_probe_stop(struct cluster *cluster);
 /* The handler of CLUSTER_PROBE_PATH. */
 void sdb__forward_probe_reply(struct api_request *request);
-
-/* cluster_release_probe.c */
-
-void sdb__release_probe_start(struct cluster *cluster);
-void sdb__release_probe_stop(struct cluster *cluster);
 
 /* cluster_routes.c */
 

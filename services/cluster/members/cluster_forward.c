@@ -141,32 +141,10 @@ static uint64_t leader_silence_ms(const struct upstream *upstream)
     return UINT64_MAX;
 }
 
-/*
- * A leader that does not ping keeps a request until it sees the stream end. A reset is sent once,
- * but a FIN until it arrives. However, a FIN would also deliver a request that is still on its way.
- */
-static bool should_end_with_fin(const struct forward *forward)
-{
-    struct cluster *cluster = forward->cluster;
-    const uint64_t age_ms = (sdb__loop_now_ns(loop_of(cluster)) - forward->sent_ns) / NET_MS;
-
-    if (forward->status || forward->has_pings || cluster->forwarder.is_stopped ||
-        sdb__stream_queued(forward->upstream->stream) || MUTANT(forwarded_work_outlives_requester))
-        return false;
-    return leader_silence_ms(forward->upstream) < age_ms;
-}
-
 void sdb__forward_give_up(struct forward *forward, bool was_sent)
 {
     const bool is_read = forward->request && forward->request->route->method[0] == 'G';
-    struct net_stream *stream = forward->upstream ? forward->upstream->stream : NULL;
 
-    if (stream && should_end_with_fin(forward)) {
-        sdb__stream_set_ack_timeout(stream, 0);
-        sdb__stream_set_handler(stream, NULL, NULL);
-        sdb__stream_close_idle(stream);
-        forward->upstream->stream = NULL;
-    }
     if (forward->upstream) close_upstream(forward->upstream);
     if (!was_sent || forward->status == HTTP_NOT_LEADER ||
         (!forward->is_relaying && (is_read || MUTANT(cluster_repeats_sent_write)))) {

@@ -29,7 +29,7 @@ struct forward {
     struct net_timer timer;
     struct upstream *upstream;
     bool has_hung_up;
-    bool has_pings; /* its leader is known to send them */
+    bool has_pings; /* a ping has come, or the leader's interval is known */
     uint64_t sent_ns;
     uint64_t promised_ns;  /* the leader was told that a reply is awaited until then */
     unsigned silent_ticks; /* since the last input */

@@ -4,9 +4,6 @@
  *
  * A probe opens a new stream to the leader, and sends and receives a few KB on it. So it also fails
  * if only new connections do, or only large packets. Its reply says how often the leader pings.
- *
- * Releases up to 0.5.0 lack the route. They are asked for a file of the web console instead. They
- * log and count that request, so most of their probes end when the stream is open.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,7 +14,6 @@
 #include "services/core/log.h"
 
 #define INTERVAL_HEADER "sdb-ping-interval"
-#define OLD_RELEASE_PATH "/console/grid.js"
 #define MAX_PING_INTERVAL_MS UINT64_C(3600000)
 
 enum {
@@ -26,8 +22,7 @@ enum {
     FAILURES_PER_PROBLEM = 2,
     PERIODS_PER_PROBLEM = 2,
     PERIODS_PER_TIMEOUT = 2,
-    RETRIES_PER_PERIOD = 4,
-    PROBES_PER_OLD_REQUEST = 5
+    RETRIES_PER_PERIOD = 4
 };
 
 static const char padding[PADDING_BYTES] = {0};
@@ -94,12 +89,10 @@ static void send_probe(struct forward_probe *probe)
     char text[PADDING_BYTES + 128];
     const int size = snprintf(text, sizeof text,
                               "GET %s HTTP/1.1\r\nhost: leader\r\npadding: %0*d\r\n\r\n",
-                              probe->is_old_release ? OLD_RELEASE_PATH : CLUSTER_PROBE_PATH,
-                              PADDING_BYTES, 0);
+                              CLUSTER_PROBE_PATH, PADDING_BYTES, 0);
 
     probe->examined = 0;
     probe->status = 0;
-    probe->since_request = 0;
     sdb__stream_write(probe->stream, text, (size_t)size);
 }
 
@@ -138,21 +131,12 @@ static size_t on_probe_data(void *context, uint8_t *data, size_t size)
         return size;
     }
     if (!probe->status || probe->body.state != BODY_DONE) return at;
-    if (probe->status == 404 && !probe->is_old_release) {
-        probe->is_old_release = true;
-        send_probe(probe);
-    } else {
-        pass_probe(cluster);
-    }
+    pass_probe(cluster);
     return size;
 }
 
-/* The leader may be restarting with another release. */
-static void on_probe_eof(void *context)
+static void on_probe_eof(void *cluster)
 {
-    struct cluster *cluster = context;
-
-    cluster->forwarder.path.is_old_release = false;
     fail_probe(cluster, "the connection of a probe was closed without a reply");
 }
 
@@ -175,11 +159,7 @@ static void on_probe_dialed(void *context, struct net_stream *stream, enum peer_
     probe->stream = stream;
     probe->met_expiry = !stream && loss == PEER_EXPIRED;
     if (!stream) {
-        if (loss == PEER_REFUSED) probe->is_old_release = false;
         fail_probe(cluster, reason);
-    } else if (probe->is_old_release && !probe->failures &&
-               ++probe->since_request < PROBES_PER_OLD_REQUEST) {
-        pass_probe(cluster);
     } else {
         sdb__stream_set_handler(stream, &handler, cluster);
         send_probe(probe);
@@ -231,7 +211,6 @@ void sdb__forward_probe_restart(struct cluster *cluster)
 
     sdb__forward_probe_stop(cluster);
     probe->timer = (struct net_timer){.run = on_probe_timer, .context = cluster};
-    probe->is_old_release = false;
     probe->ping_interval_ms = 0;
     if (follows_leader(cluster) && !cluster->forwarder.is_stopped)
         sdb__timer_start(cluster->server->loop, &probe->timer, 0);

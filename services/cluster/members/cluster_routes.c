@@ -41,6 +41,8 @@ static const char *health_of(struct cluster *cluster, const struct node_member *
     const bool is_self = member->peer.id == sdb__node_status(cluster->node)->id;
     const unsigned problem = is_self ? sdb__cluster_problem(cluster) : member->problem;
 
+    if (member->is_too_old) return "too_old";
+    if (!sdb__node_status(cluster->node)->leader) return "unknown";
     if (!member->is_reachable) return "unreachable";
     if (member->is_receiving_snapshot) return "snapshot";
     return problem ? sdb__cluster_problem_reason(problem) : "ok";
@@ -77,13 +79,13 @@ static void write_member(struct text_writer *out, struct cluster *cluster,
                       sdb__address_format(&member->peer.address, address));
     write_cstring(out, member->client_address);
     write_format_level(out, "format", member->format_level);
+    sdb__write_format(out, ",\"health\":\"%s\"", health_of(cluster, member));
     if (!node->leader) {
-        write_text(out, ",\"health\":\"unknown\",\"match_index\":null,\"lag\":null,"
-                        "\"silence_ms\":null}");
+        write_text(out, ",\"match_index\":null,\"lag\":null,\"silence_ms\":null}");
         return;
     }
-    sdb__write_format(out, ",\"health\":\"%s\",\"match_index\":%" PRIu64 ",\"lag\":%" PRIu64,
-                      health_of(cluster, member), member->match_index, member->lag);
+    sdb__write_format(out, ",\"match_index\":%" PRIu64 ",\"lag\":%" PRIu64, member->match_index,
+                      member->lag);
     write_milliseconds(out, "silence_ms", member->silence_ms);
     write_text(out, "}");
 }
@@ -110,7 +112,7 @@ static void get_status(struct api_request *request)
                       ",\"interleaves\":%s",
                       states[node->state], sdb__node_role_name(node->role), node->term,
                       node->commit_index, node->applied_index,
-                      node->uses_pieces ? "true" : "false");
+                      node->role == NODE_LEADER ? "true" : "false");
     write_format_version(&out, request->server->db);
     write_readiness(&out, cluster);
     write_milliseconds(&out, "age_ms", node->report_age_ms);
@@ -278,6 +280,7 @@ static void transfer_leadership(struct api_request *request)
     if (status != SDB_OK) sdb__api_fail(request, status);
 }
 
+/* A member of release 0.6.0 takes a node without this route for a much older one. */
 static void confirm_route(struct api_request *request)
 {
     sdb__http_reply(request->http, 204, NULL, NULL, 0);
@@ -306,7 +309,7 @@ const struct route sdb__cluster_routes[] = {
     {"POST", "/v1/cluster/transfer", SDB_ROLE_ADMIN, ROUTE_LEADER, transfer_leadership, NULL,
      .summary = "Hand the leadership to a member, or else to the most current one",
      .body = {CONTENT_JSON, OBJECT(TEXT("to"))}, .reply = {CONTENT_JSON, OBJECT(TEXT("leader"))}},
-    {"GET", CLUSTER_LEVELS_PATH, SDB_ROLE_ADMIN, ROUTE_PEER | ROUTE_LOCAL, confirm_route, NULL,
+    {"GET", "/v1/cluster/states-level", SDB_ROLE_ADMIN, ROUTE_PEER | ROUTE_LOCAL, confirm_route,
      .summary = "For other members: this node states its format level", .status = 204},
     {"GET", CLUSTER_PROBE_PATH, SDB_ROLE_ADMIN, ROUTE_PEER | ROUTE_LOCAL | ROUTE_UNRECORDED,
      sdb__forward_probe_reply, NULL, .summary = "For other members: shows that forwarding works"},

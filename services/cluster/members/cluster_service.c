@@ -132,7 +132,6 @@ static void stop(void *state)
     sdb__timer_stop(cluster->server->loop, &cluster->health.timer);
     sdb__master_key_lead(&cluster->master_key, false);
     sdb__forwarder_stop(cluster);
-    sdb__release_probe_stop(cluster);
     cluster->peers = cluster->server->peers = NULL;
     if (cluster->node) sdb__node_stop(cluster->node);
     sdb__server_set_leader(cluster->server, false);
@@ -281,7 +280,6 @@ static sdb_status listening(void *state)
     TRY(sdb__node_start(cluster->node, cluster->peers, url));
     check_seed(cluster);
     sdb__cluster_watch_seeds(cluster);
-    sdb__release_probe_start(cluster);
     sdb__cluster_health_start(cluster);
     while (is_starting(cluster) && sdb_clock_ns() < deadline_ns)
         TRY(sdb__loop_turn(cluster->server->loop, 10 * NET_MS));

@@ -186,10 +186,11 @@ struct node_member {
     struct peer_node peer;
     char client_address[NODE_CLIENT_ADDRESS_MAX];
     bool is_voter;
+    bool is_too_old; /* it runs a release that this node refuses */
     bool is_permanent_learner;
     /* The last level that it and its replicas have confirmed (index/kv/core/format_level.h). */
     unsigned format_level;
-    unsigned problem;    /* another member's last options.problem; 0 if that is too old */
+    unsigned problem;    /* another member's last options.problem; 0 if that is stale */
     uint64_t problem_ns; /* when it was heard */
     /* The rest is as the leader sees it. Other members receive it with the leader's heartbeats. */
     uint64_t match_index;  /* the last entry that it has on disk */
@@ -207,7 +208,6 @@ struct node_status {
     struct net_address address; /* the last known peer address of this member; port 0: none */
     uint64_t leader;            /* 0 if none is known */
     bool is_writable; /* it leads, has applied all earlier terms, and is not handing over */
-    bool uses_pieces; /* it leads, and lets other commits pass a large one */
     uint64_t term, first_index, last_index, commit_index, applied_index, log_bytes;
     enum node_fault fault; /* as of the last heartbeat interval */
     bool has_resigned;     /* lately, because it could not commit */
@@ -228,12 +228,6 @@ const struct node_member *sdb__node_member(struct raft_node *node, uint64_t id);
 /* The member with this peer address, or NULL. */
 const struct peer_node *sdb__node_member_at(const struct raft_node *node,
                                             const struct net_address *address);
-/*
- * Releases up to 0.4.0 state no format level, so the caller finds out which one a member runs. The
- * first function returns false if no member is due. Call the second only for such a release.
- */
-bool sdb__node_take_probe(struct raft_node *node, struct peer_node *out_peer);
-void sdb__node_note_probe(struct raft_node *node, uint64_t id, bool is_release_0_4);
 /* The options, with their defaults filled in. */
 const struct node_options *sdb__node_options(const struct raft_node *node);
 /* "follower", "candidate", "leader" or "learner". */

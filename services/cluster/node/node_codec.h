@@ -61,11 +61,7 @@ enum node_message_type {
     MESSAGE_TYPE_END
 };
 
-enum { PROGRESS_ASKS = 1, PROGRESS_USES_PIECES = 2 }; /* bits in the code of a progress message */
-enum {
-    FEATURES_PIECES = 1,
-    FEATURES_PROVISIONAL = 2 /* the sender has just restarted, and may not know its replicas */
-};
+enum { FEATURES_PROVISIONAL = 2 }; /* after a restart, the sender may not know its replicas */
 enum { FEATURES_PROBLEM_SHIFT = 4 }; /* the upper bits are the sender's node_options.problem */
 
 enum { LEVEL_ITEM_BYTES = 9, LEVELS_NAME_MAX = 110 };
@@ -89,7 +85,7 @@ enum join_result {
     JOIN_OTHER_CLUSTER, /* the database is of another cluster */
     JOIN_FULL,
     JOIN_ADDRESS_IN_USE, /* by a member that cannot be replaced now */
-    JOIN_TOO_OLD         /* offset: the level in use; only for a node that has stated its own */
+    JOIN_TOO_OLD         /* offset: the level in use */
 };
 
 /* A hint has the leader instead of the sender. Only a request is answered. */

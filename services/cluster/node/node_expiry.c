@@ -2,9 +2,9 @@
 /*
  * node_expiry.c: makes a linearizable read on a follower use the leader's expiry clock.
  *
- * The leader puts a reading of that clock in the `hint` of each read reply. Releases up to 0.4.0
- * send 0 there, and ignore it. The reply's index covers each renewal that the clock had waited for,
- * so the follower adopts the reading when it has applied that index, and before its reads go on.
+ * The leader puts a reading of that clock in the `hint` of each read reply, or 0 if nothing
+ * expires. The reply's index covers each renewal that the clock had waited for, so the follower
+ * adopts the reading when it has applied that index, and before its reads go on.
  * A reading whose reads have timed out is dropped: it may be any age, and would revive values.
  */
 #include "engine/base/mutant.h"

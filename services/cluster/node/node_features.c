@@ -1,28 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * node_features.c: finds the format level of each member, and limits the database to the lowest.
+ * node_features.c: finds the format level of each member, limits the database to the lowest, and
+ * refuses the members that are too old.
  *
  * Members state their level to each other, so a new leader already knows it. The last level of a
  * member holds while it is down, and node_levels_file.c keeps it across a restart.
  *
- * Releases up to 0.4.0 state no level. From 0.3.0 on, they tell a leader that asks that they
- * understand pieces. The node's owner tells the rest apart with a probe (sdb__node_take_probe).
+ * A member is *admitted* while its level is known to be at least FORMAT_LEVEL_OLDEST. No Raft
+ * traffic passes to or from any other, which is as safe as a partition. Waiting for the statement
+ * keeps an old cluster from making this node a voter on which its quorum then depends.
  */
 #include <assert.h>
 #include <stdio.h>
 
 #include "engine/base/bytes.h"
-#include "index/kv/replication/replication_pieces.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
 #include "services/cluster/node/node_state.h"
 
-/* In election timeouts: how long a confirmation of pieces counts, and the time between probes. */
-enum { PIECES_TIMEOUTS = 10, PROBE_TIMEOUTS = 3 };
+/* Election timeouts in which a member has been heard, but has not stated its level. */
+enum { PERIODS_TO_ASK = 2, PERIODS_TO_REFUSE = 5 };
 /* After a restart, a member's read replicas have this long to return. */
 enum { PROVISIONAL_MS = 2000 };
 
-static bool is_recent(const struct raft_node *node, uint64_t time_ms, uint64_t timeouts)
+static bool is_recent(const struct raft_node *node, uint64_t time_ms, uint64_t span_ms)
 {
-    return time_ms && node_now_ms(node) - time_ms < timeouts * node->options.election_timeout_ms;
+    return time_ms && node_now_ms(node) - time_ms < span_ms;
 }
 
 /* ---- The table ---- */
@@ -48,6 +51,11 @@ static void set_level(struct raft_node *node, struct member_level *record, unsig
     if (record->level == level) return;
     record->level = level;
     node->levels.is_unsaved = true;
+}
+
+static bool is_admitted(const struct member_level *record)
+{
+    return record->level >= FORMAT_LEVEL_OLDEST;
 }
 
 static struct format_limit own_limit(const struct raft_node *node)
@@ -85,6 +93,7 @@ void sdb__node_levels_apply(struct raft_node *node)
         if (member->peer.id == node->status.id) record->level = own_limit(node).level;
         else lower_to_member(&lowest, record, &member->peer.address);
         member->format_level = record->level;
+        member->is_too_old = record->is_too_old;
     }
     if (levels->joiner.id && !node_lists(node, levels->joiner.id))
         lower_to_member(&lowest, record_of(node, levels->joiner.id), &levels->joiner.address);
@@ -113,11 +122,44 @@ static void adopt_levels(struct raft_node *node, const struct level_list *list, 
         const uint8_t *item = list->items + i * LEVEL_ITEM_BYTES;
         struct member_level *record;
 
-        if (!item[8] || !node_lists(node, get_u64(item))) continue;
+        if (item[8] < FORMAT_LEVEL_OLDEST || !node_lists(node, get_u64(item))) continue;
         record = record_of(node, get_u64(item));
-        if (!record->level || (is_of_leader && !record->is_first_hand))
+        if (!record->is_first_hand && (is_of_leader || !is_admitted(record)))
             set_level(node, record, item[8]);
     }
+}
+
+/* ---- Members that are too old ---- */
+
+static bool has_refused_all_others(struct raft_node *node)
+{
+    for (size_t i = 0; i < node->table.count; i++)
+        if (node->members[i].peer.id != node->status.id && !node->members[i].is_too_old)
+            return false;
+    return true;
+}
+
+/* A member that has data keeps running, because the others may be upgraded next. */
+static void refuse_member(struct raft_node *node, const struct peer_node *peer, unsigned level)
+{
+    const char *oldest = sdb__format_level_release(FORMAT_LEVEL_OLDEST);
+    struct member_level *record = record_of(node, peer->id);
+    char address[NET_ADDRESS_TEXT_MAX];
+
+    set_level(node, record, level);
+    if (record->is_too_old) return;
+    record->is_too_old = record->is_first_hand = true;
+    *record->replica = '\0';
+    sdb__node_levels_apply(node);
+    sdb__node_log(node, NODE_LOG_WARN, "refusing member " NODE_ID " at %s: it runs a release of "
+                  "sdb before %s. Upgrade all members to %s first, or stop all of them and start "
+                  "them with this release", peer->id, sdb__address_format(&peer->address, address),
+                  oldest, oldest);
+    if (!node_core(node).last_index && has_refused_all_others(node))
+        sdb__node_end(node, NODE_FAILED,
+                      FAIL(SDB_INVALID, "cannot join: the cluster runs a release of sdb before %s. "
+                           "Upgrade it and start this node again, or else remove the learner "
+                           NODE_ID " from it", oldest, node->status.id));
 }
 
 /* ---- Stating and hearing levels ---- */
@@ -130,19 +172,17 @@ static bool is_provisional(const struct raft_node *node)
            (!levels->started_ms || node_now_ms(node) - levels->started_ms < PROVISIONAL_MS);
 }
 
-/* An older release drops a message with data, so only a member that has stated a level gets any. */
-static void state_level(struct raft_node *node, const struct peer_node *to)
+/* A statement without a level list asks the receiver for its own. */
+static void state_level(struct raft_node *node, const struct peer_node *to, bool asks)
 {
     const struct format_limit own = own_limit(node);
     uint8_t room[LEVELS_MAX_BYTES];
     struct node_message message = {
         .type = MESSAGE_FEATURES, .id = sdb__format_level_own(), .offset = own.level,
-        .code = (uint8_t)((own.level >= FORMAT_LEVEL_PIECES ? FEATURES_PIECES : 0) |
-                          (is_provisional(node) ? FEATURES_PROVISIONAL : 0) |
+        .code = (uint8_t)((is_provisional(node) ? FEATURES_PROVISIONAL : 0) |
                           node->levels.stated_problem << FEATURES_PROBLEM_SHIFT)};
 
-    if (record_of(node, to->id)->stated_ms)
-        message.data = sdb__node_levels_encode(node, own.reader, room);
+    if (!asks) message.data = sdb__node_levels_encode(node, own.reader, room);
     (void)sdb__node_send(node, to, message);
 }
 
@@ -150,135 +190,90 @@ static void on_stated_level(struct raft_node *node, const struct peer_node *from
                             const struct node_message *message)
 {
     struct member_level *record = record_of(node, from->id);
-    const unsigned level = (unsigned)message->offset;
+    /* A member of the previous release may feed a replica that is older still. */
+    const unsigned level =
+        message->offset > FORMAT_LEVEL_OLDEST ? (unsigned)message->offset : FORMAT_LEVEL_OLDEST;
     struct level_list list = {0};
 
-    record->stated_ms = node_now_ms(node);
-    record->is_first_hand = true;
-    record->is_old_release = false;
     if (message->data.size && !sdb__level_list_decode(message->data, &list)) return;
-    if (!(message->code & FEATURES_PROVISIONAL) || !record->level || level <= record->level) {
+    record->is_first_hand = true;
+    record->is_too_old = false;
+    record->unstated_periods = 0;
+    if (!(message->code & FEATURES_PROVISIONAL) || !is_admitted(record) || level <= record->level) {
         set_level(node, record, level);
         (void)snprintf(record->replica, sizeof record->replica, "%s",
                        level >= message->id ? "" : *list.replica ? list.replica : "a replica");
     }
     adopt_levels(node, &list, from->id == node->status.leader);
-    if (!message->data.size) state_level(node, from);
+    if (!message->data.size) state_level(node, from, false);
 }
 
-static void note_pieces(struct raft_node *node, struct member_level *record)
-{
-    record->pieces_ms = node_now_ms(node);
-    record->lacks_pieces = false;
-    if (record->level < FORMAT_LEVEL_PIECES) set_level(node, record, FORMAT_LEVEL_PIECES);
-}
-
-static void note_old_release(struct raft_node *node, struct member_level *record)
-{
-    if (record->stated_ms) { /* it was started with an older program again */
-        record->probe_ms = node_now_ms(node);
-        if (record->level > FORMAT_LEVEL_PIECES) set_level(node, record, FORMAT_LEVEL_PIECES);
-    }
-    record->stated_ms = 0;
-    record->is_old_release = true;
-    *record->replica = '\0';
-}
-
+/* The sender need not be listed: it may be a leader whose joining this member has yet to learn. */
 void sdb__node_on_features(struct raft_node *node, const struct peer_node *from,
                            const struct node_message *message)
 {
-    struct member_level *record;
-    struct node_member *member;
+    const size_t at = sdb__member_table_find(&node->table, from->id);
 
-    if (node->options.send || !node_lists(node, from->id)) return;
-    member = &node->members[sdb__member_table_find(&node->table, from->id)];
-    member->problem = (unsigned)message->code >> FEATURES_PROBLEM_SHIFT;
-    member->problem_ns = node_now_ns(node);
-    record = record_of(node, from->id);
-    if (message->id) {
-        on_stated_level(node, from, message);
-    } else {
-        note_old_release(node, record);
-        record->lacks_pieces = !(message->code & FEATURES_PIECES);
-        if (record->lacks_pieces) set_level(node, record, FORMAT_LEVEL_0_2);
-        else note_pieces(node, record);
+    if (node->options.send) return;
+    if (at < node->table.count) {
+        node->members[at].problem = (unsigned)message->code >> FEATURES_PROBLEM_SHIFT;
+        node->members[at].problem_ns = node_now_ns(node);
     }
+    if (message->id < FORMAT_LEVEL_OLDEST) refuse_member(node, from, (unsigned)message->id);
+    else on_stated_level(node, from, message);
     sdb__node_levels_apply(node);
 }
 
-uint8_t sdb__node_features_code(struct raft_node *node, uint64_t id)
+/*
+ * A leader sends progress messages, and a member without a leader sends announcements. Both use the
+ * connection of the statements, so no network fault can lose only the statements.
+ */
+void sdb__node_expect_level(struct raft_node *node, const struct peer_node *from,
+                            enum node_message_type type)
 {
-    const struct member_level *record = record_of(node, id);
-    const bool is_due =
-        !is_recent(node, record->stated_ms, 2) && !is_recent(node, record->pieces_ms, 1);
+    if (node->options.send || (type != MESSAGE_PROGRESS && type != MESSAGE_ANNOUNCE)) return;
+    struct member_level *record = record_of(node, from->id);
 
-    return (uint8_t)((is_due && !node->options.send ? PROGRESS_ASKS : 0) |
-                     (node->status.uses_pieces ? PROGRESS_USES_PIECES : 0));
+    if (record->is_too_old ||
+        is_recent(node, record->period_ms, node->options.election_timeout_ms))
+        return;
+    record->period_ms = node_now_ms(node);
+    if (++record->unstated_periods >= PERIODS_TO_REFUSE)
+        refuse_member(node, from, FORMAT_LEVEL_UNKNOWN);
+    else if (!is_admitted(record) || record->unstated_periods >= PERIODS_TO_ASK)
+        state_level(node, from, true);
 }
 
-void sdb__node_features_on_progress(struct raft_node *node, const struct peer_node *from,
-                                    const struct node_message *message)
+bool sdb__node_may_exchange(struct raft_node *node, uint64_t id, enum node_message_type type)
 {
-    if (node->options.send || message->id != node_core(node).term) return;
-    for (size_t at = 0; message->code & PROGRESS_USES_PIECES && at < message->data.size;
-         at += PROGRESS_ITEM_BYTES) {
-        const uint64_t id = get_u64((const uint8_t *)message->data.data + at);
-
-        if (node_lists(node, id) && !record_of(node, id)->stated_ms)
-            note_pieces(node, record_of(node, id));
+    switch (type) {
+    case MESSAGE_RAFT:
+    case MESSAGE_PROGRESS:
+    case MESSAGE_SNAPSHOT_OFFER:
+    case MESSAGE_SNAPSHOT_CHUNK:
+    case MESSAGE_SNAPSHOT_REPLY:
+    case MESSAGE_KEEPALIVE:
+        return node->options.send || is_admitted(record_of(node, id)) ||
+               MUTANT(old_member_takes_part);
+    default:
+        return true;
     }
-    if (message->code & PROGRESS_ASKS && node_lists(node, from->id)) state_level(node, from);
-}
-
-/* ---- Members that state no level ---- */
-
-bool sdb__node_take_probe(struct raft_node *node, struct peer_node *out_peer)
-{
-    const uint64_t now_ms = node_now_ms(node);
-    size_t count;
-    const struct node_member *members = sdb__node_members(node, &count), *chosen = NULL;
-    struct member_level *oldest = NULL;
-
-    for (size_t i = 0; node->raft && node_is_live(node) && i < count; i++) {
-        struct member_level *record = record_of(node, members[i].peer.id);
-
-        /* A member that states its level gets the time to do so. */
-        if (!record->probe_ms) record->probe_ms = now_ms + 2 * (uint64_t)node->options.heartbeat_ms;
-        if (record->id == node->status.id || record->probe_ms > now_ms ||
-            is_recent(node, record->stated_ms, PROBE_TIMEOUTS) ||
-            (record->is_first_hand && !members[i].is_reachable) ||
-            (oldest && oldest->probe_ms <= record->probe_ms))
-            continue;
-        oldest = record;
-        chosen = &members[i];
-    }
-    if (!oldest) return false;
-    oldest->probe_ms = now_ms + node->options.election_timeout_ms;
-    *out_peer = chosen->peer;
-    return true;
-}
-
-void sdb__node_note_probe(struct raft_node *node, uint64_t id, bool is_release_0_4)
-{
-    struct member_level *record;
-
-    if (!node_is_live(node) || !node_lists(node, id)) return;
-    record = record_of(node, id);
-    note_old_release(node, record);
-    record->is_first_hand = true;
-    record->probe_ms =
-        node_now_ms(node) + PROBE_TIMEOUTS * (uint64_t)node->options.election_timeout_ms;
-    if (record->lacks_pieces)
-        set_level(node, record, FORMAT_LEVEL_0_2);
-    else if (is_release_0_4)
-        set_level(node, record, FORMAT_LEVEL_0_4);
-    else
-        set_level(node, record, is_recent(node, record->pieces_ms, PIECES_TIMEOUTS)
-                                    ? FORMAT_LEVEL_PIECES : FORMAT_LEVEL_0_2);
-    sdb__node_levels_apply(node);
 }
 
 /* ---- Joining ---- */
+
+bool sdb__node_refuses_joiner(struct raft_node *node, const struct peer_node *joiner,
+                              uint64_t level)
+{
+    char address[NET_ADDRESS_TEXT_MAX];
+
+    if (node->options.send || level >= FORMAT_LEVEL_OLDEST) return false;
+    (void)FAIL(SDB_INVALID, "the node at %s runs a release of sdb before %s; upgrade it",
+               sdb__address_format(&joiner->address, address),
+               sdb__format_level_release(FORMAT_LEVEL_OLDEST));
+    sdb__node_warn(node, "refused a join");
+    return true;
+}
 
 bool sdb__node_admits_level(struct raft_node *node, const struct peer_node *joiner, unsigned level)
 {
@@ -289,24 +284,7 @@ bool sdb__node_admits_level(struct raft_node *node, const struct peer_node *join
     set_level(node, record, level);
     node->levels.joiner = *joiner;
     sdb__node_levels_apply(node); /* first, so that no commit starts to use a higher level */
-    return !level || level >= sdb__db_format_level_in_use(node->options.db);
-}
-
-/* An old release cannot be probed before it has joined, and would fetch snapshots without end. */
-void sdb__node_remove_if_too_old(struct raft_node *node, uint64_t id)
-{
-    const unsigned in_use = sdb__db_format_level_in_use(node->options.db);
-    const struct node_member *member = sdb__node_member(node, id);
-    const struct member_level *record;
-
-    if (!member || member->is_voter || member->match_index || !sdb__node_may_change(node)) return;
-    record = record_of(node, id);
-    if (!record->is_old_release || !record->is_first_hand || record->level >= in_use ||
-        sdb__node_change(node, &(struct member_record){.peer = member->peer}, 0, NULL) != SDB_OK)
-        return;
-    sdb__node_log(node, NODE_LOG_WARN, "removing member " NODE_ID ": the cluster uses the storage "
-                  "format of sdb %s, which it cannot read; upgrade it, and join again", id,
-                  sdb__format_level_release(in_use));
+    return level >= sdb__db_format_level_in_use(node->options.db);
 }
 
 /* ---- The tick ---- */
@@ -319,7 +297,7 @@ static void state_level_to_all(struct raft_node *node)
         node->options.problem ? node->options.problem(node->options.context) : 0;
 
     if (level == levels->stated_level && problem == levels->stated_problem &&
-        is_recent(node, levels->stated_ms, 1))
+        is_recent(node, levels->stated_ms, node->options.election_timeout_ms))
         return;
     levels->stated_level = level;
     levels->stated_problem = problem;
@@ -327,25 +305,16 @@ static void state_level_to_all(struct raft_node *node)
     for (size_t i = 0; i < node->table.count; i++) {
         const struct peer_node *peer = &node->members[i].peer;
 
-        if (peer->id != node->status.id && !record_of(node, peer->id)->is_old_release)
-            state_level(node, peer);
+        if (peer->id != node->status.id)
+            state_level(node, peer, !record_of(node, peer->id)->is_first_hand);
     }
 }
 
-/* The other groups of a process commit only small batches, so they need no pieces. */
 void sdb__node_features_tick(struct raft_node *node, bool is_leader)
 {
-    bool uses_pieces = is_leader && !node->options.send;
-
     if (!node->levels.started_ms) node->levels.started_ms = node_now_ms(node);
     if (!is_leader || sdb__node_may_change(node)) node->levels.joiner.id = 0;
     sdb__node_levels_apply(node);
-    for (size_t i = 0; i < node->table.count; i++)
-        uses_pieces &= node->members[i].format_level >= FORMAT_LEVEL_PIECES;
-    node->status.uses_pieces = uses_pieces;
-    sdb__replication_use_pieces(
-        node->replication,
-        uses_pieces ? (uint64_t)NODE_CHUNKS_IN_MEMORY * node->options.chunk_bytes : 0);
     if (node->options.send) return;
     state_level_to_all(node);
     sdb__node_levels_save(node);

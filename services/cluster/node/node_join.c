@@ -178,11 +178,15 @@ void sdb__node_on_join(struct raft_node *node, const struct peer_node *from,
     struct node_message reply = {.type = MESSAGE_JOIN_REPLY, .id = node->status.cluster_id};
 
     if (record->peer.id != from->id) return;
-    if (node_lists(node, from->id)) {
+    const bool is_too_old = sdb__node_refuses_joiner(node, from, message->offset);
+
+    if (!is_too_old && node_lists(node, from->id)) {
         sdb__node_accept_join(node, from);
         return;
     }
-    if (message->id && message->id != node->status.cluster_id)
+    if (is_too_old)
+        reply.code = JOIN_TOO_OLD;
+    else if (message->id && message->id != node->status.cluster_id)
         reply.code = JOIN_OTHER_CLUSTER;
     else if (node->status.leader == node->status.id)
         reply.code = (uint8_t)add_learner(node, record, message->offset);

@@ -235,9 +235,9 @@ static void read_progress(struct raft_node *node, const sdb_raft_info *core)
 static void send_progress(struct raft_node *node, const sdb_raft_info *core)
 {
     uint8_t items[NODE_MAX_MEMBERS * PROGRESS_ITEM_BYTES];
-    struct node_message message = {.type = MESSAGE_PROGRESS, .id = core->term,
-                                   .offset = core->commit,
-                                   .data = {items, node->table.count * PROGRESS_ITEM_BYTES}};
+    const struct node_message message = {
+        .type = MESSAGE_PROGRESS, .id = core->term, .offset = core->commit,
+        .data = {items, node->table.count * PROGRESS_ITEM_BYTES}};
 
     read_progress(node, core);
     sdb__node_features_tick(node, true);
@@ -252,7 +252,6 @@ static void send_progress(struct raft_node *node, const sdb_raft_info *core)
     for (size_t i = 0; i < node->table.count; i++) {
         const struct peer_node *peer = &node->members[i].peer;
 
-        message.code = sdb__node_features_code(node, peer->id);
         if (peer->id != node->status.id) (void)sdb__node_send(node, peer, message);
     }
 }

@@ -16,6 +16,7 @@
 #include "index/kv/core/unlock.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
+#include "index/kv/replication/replication_pieces.h"
 #include "index/kv/replication/replication_time.h"
 #include "services/cluster/node/node_files.h"
 #include "services/cluster/node/node_state.h"
@@ -81,6 +82,9 @@ static sdb_status open_replication(struct raft_node *node)
     db_expect_readers(node->options.db);
     sdb__node_spool_remove_file(&node->shared.spool);
     sdb__replication_set_time(node->replication, 1, false); /* a backup needs times in order */
+    if (!node->options.send) /* the other groups of a process commit only small batches */
+        sdb__replication_use_pieces(node->replication,
+                                    (uint64_t)NODE_CHUNKS_IN_MEMORY * node->options.chunk_bytes);
     return SDB_OK;
 }
 

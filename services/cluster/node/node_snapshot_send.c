@@ -234,7 +234,6 @@ void sdb__node_on_snapshot_reply(struct raft_node *node, const struct peer_node 
         source->is_stale = true;
         source->retry_ns = node_now_ns(node) + node_election_ns(node);
         end_sender(node, sender, false);
-        sdb__node_remove_if_too_old(node, from->id);
     } else if (message->code == SNAPSHOT_CONTINUE && !sender->job.is_active &&
                message->offset < source->info.bytes) {
         sender->offset = message->offset;

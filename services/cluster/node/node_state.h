@@ -201,10 +201,9 @@ struct member_level {
     unsigned level; /* the lowest of the member and its replicas */
     char replica[LEVELS_NAME_MAX + 1]; /* that has this level, or "" */
     bool is_first_hand;                /* it was heard from the member since this node started */
-    bool is_old_release;               /* it states no level */
-    bool lacks_pieces;                 /* it has said so, without stating a level */
-    uint64_t stated_ms, pieces_ms;     /* of its last statement, and confirmation of pieces */
-    uint64_t probe_ms;                 /* when the next probe is due */
+    bool is_too_old;                   /* it has stated too low a level, or keeps stating none */
+    unsigned unstated_periods;         /* election timeouts with messages, since its statement */
+    uint64_t period_ms;                /* when the last of them began */
 };
 
 enum { NODE_MAX_LEVELS = NODE_MAX_MEMBERS + 1 }; /* with a node that asks to join */
@@ -453,21 +452,23 @@ void sdb__node_health_note_busy(struct raft_node *node, uint64_t id);
 void sdb__node_health_tick(struct raft_node *node);
 
 /* node_features.c */
-/* States this member's level, and decides whether commits are sent in pieces. */
+/* States this member's level, and stores those of the others. */
 void sdb__node_features_tick(struct raft_node *node, bool is_leader);
 /* Gives the database the lowest level of the current members. */
 void sdb__node_levels_apply(struct raft_node *node);
 /* Writes a level list (node_codec.h) of the current members. */
 sdb_slice sdb__node_levels_encode(struct raft_node *node, const char *replica,
                                   uint8_t room[LEVELS_MAX_BYTES]);
+/* Whether a node that asks to join is below FORMAT_LEVEL_OLDEST. If so, it logs a warning. */
+bool sdb__node_refuses_joiner(struct raft_node *node, const struct peer_node *joiner,
+                              uint64_t level);
 /* On the leader, before it adds a node. False if its level is below the one in use. */
 bool sdb__node_admits_level(struct raft_node *node, const struct peer_node *joiner, unsigned level);
-/* A member has failed to install a snapshot. Removes a learner that never will. */
-void sdb__node_remove_if_too_old(struct raft_node *node, uint64_t id);
-/* The code of the progress message to a member. */
-uint8_t sdb__node_features_code(struct raft_node *node, uint64_t id);
-void sdb__node_features_on_progress(struct raft_node *node, const struct peer_node *from,
-                                    const struct node_message *message);
+/* For each message that arrives. Asks a sender that states no level, and in the end refuses it. */
+void sdb__node_expect_level(struct raft_node *node, const struct peer_node *from,
+                            enum node_message_type type);
+/* Whether a message of this type may be sent to that member, or taken from it. */
+bool sdb__node_may_exchange(struct raft_node *node, uint64_t id, enum node_message_type type);
 void sdb__node_on_features(struct raft_node *node, const struct peer_node *from,
                            const struct node_message *message);
 

@@ -61,7 +61,7 @@ static bool send_on(struct raft_node *node, enum peer_channel channel, const str
 
     message->group = node->options.group;
     node->header.size = 0;
-    if (!to || !node->transport ||
+    if (!to || !node->transport || !sdb__node_may_exchange(node, to->id, message->type) ||
         sdb__node_message_encode(node->allocator, message, &node->header) != SDB_OK)
         return false;
     parts[0] = (struct peer_part){node->header.data, node->header.size};
@@ -203,6 +203,8 @@ static void dispatch(struct raft_node *node, const struct peer_node *from,
                      const struct node_message *message)
 {
     sdb__node_learn_route(node, from);
+    sdb__node_expect_level(node, from, message->type);
+    if (!sdb__node_may_exchange(node, from->id, message->type)) return;
     switch (message->type) {
     case MESSAGE_RAFT:
         on_raft(node, from, message->data);
@@ -215,7 +217,6 @@ static void dispatch(struct raft_node *node, const struct peer_node *from,
         break;
     case MESSAGE_PROGRESS:
         sdb__node_on_progress(node, message);
-        sdb__node_features_on_progress(node, from, message);
         break;
     case MESSAGE_FEATURES:
         sdb__node_on_features(node, from, message);

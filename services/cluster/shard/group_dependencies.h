@@ -7,7 +7,7 @@
  * *position* of its group, and the next request carries that. Its group stores the latest position
  * of each other group that it has relied on. A copy that has not reached it lacks its part.
  *
- * A position is the group, its Raft term and its sequence number. Older releases send none.
+ * A position is the group, its Raft term and its sequence number.
  */
 #ifndef SDB_SERVICES_CLUSTER_SHARD_GROUP_DEPENDENCIES_H
 #define SDB_SERVICES_CLUSTER_SHARD_GROUP_DEPENDENCIES_H

@@ -14,6 +14,14 @@ static const enum peer_channel carriers[] = {[PEER_CHANNEL_JOIN] = PEER_CHANNEL_
                                              [PEER_CHANNEL_RAFT_LOG] = PEER_CHANNEL_SHARD_LOG,
                                              [PEER_CHANNEL_SNAPSHOT] = PEER_CHANNEL_SHARD_SNAPSHOT};
 
+/* The main group checks each node's release, and the other groups follow its verdict. */
+static bool is_too_old(const struct shard_host *host, uint64_t node)
+{
+    const struct node_member *member = sdb__node_member(host->options.main_node, node);
+
+    return member && member->is_too_old;
+}
+
 sdb_status sdb__group_send(void *replica, enum peer_channel channel, const struct peer_node *to,
                            const struct peer_part parts[2])
 {
@@ -25,6 +33,7 @@ sdb_status sdb__group_send(void *replica, enum peer_channel channel, const struc
     const struct peer_part all[] = {{envelope, sizeof envelope}, parts[0], parts[1]};
 
     if (!node) return FAIL(SDB_IO, "no member of the cluster has this address");
+    if (is_too_old(own->host, node->id)) return FAIL(SDB_IO, "the member is too old");
     put_u32(envelope + GROUP_AT, own->group);
     envelope[CHANNEL_AT] = (uint8_t)channel;
     put_u64(envelope + CLUSTER_AT, status->cluster_id);
@@ -44,7 +53,7 @@ static void on_message(void *host, const struct peer_node *from, const uint8_t *
     replica = host_replica(host, get_u32(data + GROUP_AT));
     member.id = get_u64(data + FROM_AT);
     is_join = data[CHANNEL_AT] == PEER_CHANNEL_JOIN;
-    if (replica && member.id &&
+    if (replica && member.id && !is_too_old(host, from->id) &&
         (is_join || get_u64(data + CLUSTER_AT) == sdb__node_status(replica->node)->cluster_id))
         sdb__node_deliver(replica->node, is_join, &member, get_u64(data + TO_AT),
                           (sdb_slice){data + ENVELOPE, size - ENVELOPE});

@@ -11,7 +11,6 @@
  * The main leader also hands over to a node that reaches everyone, so that all get the catalog.
  */
 #include "engine/base/mutant.h"
-#include "index/kv/core/format_level.h"
 #include "services/cluster/shard/host_state.h"
 
 /* The first byte of a message. An id follows: of the destination, or of the origin. */
@@ -59,14 +58,13 @@ static bool is_linked(const struct shard_host *host, const struct link_report *r
     return report && is_recent(host, report->received_ns) && report_lists(report, host->id);
 }
 
-/* Small clusters send no reports, and neither does release 0.2.0. */
+/* Small clusters send no reports. */
 bool sdb__shard_lacks_link(struct shard_host *host, uint64_t node)
 {
     const struct node_member *member = sdb__node_member(host->options.main_node, node);
 
     return host->links.sends_reports && node != host->id && member &&
-           member->format_level > FORMAT_LEVEL_0_2 && !is_linked(host, find_report(host, node)) &&
-           !MUTANT(shard_ignores_lost_links);
+           !is_linked(host, find_report(host, node)) && !MUTANT(shard_ignores_lost_links);
 }
 
 bool sdb__shard_host_is_cut_off(const struct shard_host *host)

@@ -11,11 +11,13 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sdb/guard.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "engine/text/json_fields.h"
 #include "index/kv/core/format_level.h"
 
 enum { RETRY_MS = 200 };
@@ -104,20 +106,54 @@ static sdb_status call(sdb_replica *r, const char *target, const struct pull *pu
     if (status == SDB_OK || status == SDB_CANCELLED) return status;
     sdb_client_close(r->client); /* the host may have another address by now */
     r->client = NULL;
+    r->has_checked_version = false;
     return sdb__status_add(status, "%s", r->url);
+}
+
+/* Orders versions by their first two numbers. 0 if the text is no version. */
+static uint64_t release_number(const char *version)
+{
+    char *rest;
+    const uint64_t major = (uint32_t)strtoul(version, &rest, 10);
+
+    return *rest == '.' ? major << 32 | (uint32_t)strtoul(rest + 1, NULL, 10) : 0;
+}
+
+/* The reply to a pull states no level, so the version is asked for after each failed request. */
+static sdb_status check_primary_version(sdb_replica *r)
+{
+    const char *oldest = sdb__format_level_release(FORMAT_LEVEL_OLDEST);
+    char version[32] = "";
+    sdb_slice reply = {NULL, 0};
+    struct json object;
+
+    if (r->has_checked_version) return SDB_OK;
+    TRY(call(r, VERSION_PATH, NULL, IDLE_TIMEOUT_MS, &reply));
+    if (sdb__fields_parse(reply.data, reply.size, &object) == SDB_OK) {
+        const struct json text = json_member(object, "version");
+
+        if (text.from && *text.from == '"')
+            (void)snprintf(version, sizeof version, "%.*s", (int)json_size(text) - 1,
+                           (const char *)text.from + 1);
+    }
+    if (!release_number(version)) return FAIL(SDB_PEER, "%s is not a server of sdb", r->url);
+    r->is_primary_too_old = release_number(version) < release_number(oldest);
+    if (r->is_primary_too_old)
+        return FAIL(SDB_INVALID, "%s runs a release of sdb before %s, which this replica cannot "
+                    "follow: upgrade that server", r->url, oldest);
+    r->has_checked_version = true;
+    return SDB_OK;
 }
 
 static struct pull describe(const sdb_replica *r)
 {
     const sdb_replication_info info = info_of(r);
     const struct format_limit limit = sdb__db_format_limit(r->db, READERS_REPLICAS);
-    const unsigned level = limit.level ? limit.level : FORMAT_LEVEL_0_2;
     struct pull pull = {.term = info.applied.term, .sequence = info.sequence,
                         .checksum = info.checksum, .part = r->part};
 
-    _Static_assert(FORMAT_LEVEL_CURRENT << PULL_LEVEL_SHIFT <= UINT8_MAX, "the flags are a byte");
-    pull.flags = level << PULL_LEVEL_SHIFT;
-    if (level >= FORMAT_LEVEL_PIECES) pull.flags |= PULL_PIECES;
+    _Static_assert(FORMAT_LEVEL_END << PULL_LEVEL_SHIFT <= UINT8_MAX, "the flags are a byte");
+    pull.flags = limit.level << PULL_LEVEL_SHIFT;
     if (*limit.reader) pull.flags |= PULL_FEEDS_OLDER;
     if (strcmp(sdb_path(r->db), ":memory:") == 0) pull.flags |= PULL_TRANSIENT;
     memcpy(pull.database_id, info.label, DATABASE_ID_BYTES);
@@ -251,6 +287,7 @@ static sdb_status ask(sdb_replica *r, bool may_wait, struct batch_head *out_head
 
     if (!r->is_synced) TRY(sdb_replication_sync(r->replication, NULL));
     r->is_synced = true;
+    TRY(check_primary_version(r));
     pull.wait_ms = may_wait ? PULL_WAIT_MS : 0;
     TRY(call(r, PULL_PATH, &pull, timeout_ms, out_frames));
     TRY(sdb__batch_head_read(out_frames, out_head));
@@ -321,6 +358,10 @@ static sdb_status promote(sdb_replica *r, unsigned flags)
         return FAIL(SDB_INVALID, "%s cannot be promoted: it %s", sdb_path(r->db),
                     r->status.state >= SDB_REPLICA_FENCING ? "has been fenced since its promotion"
                                                            : "has no copy of the primary yet");
+    /* Once fenced, such a primary could not hand over its last commits. */
+    if (r->is_primary_too_old && !(flags & SDB_REPLICA_FORCE) &&
+        check_primary_version(r) == SDB_INVALID)
+        return sdb__status_add(SDB_INVALID, "not promoted");
     r->promotion = (struct promotion){
         .term = 1 + (info.applied.term > r->primary_term ? info.applied.term : r->primary_term)};
     status = send_fence(r);

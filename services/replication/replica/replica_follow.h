@@ -35,6 +35,8 @@ struct sdb_replica {
     uint64_t deadline_ns; /* of the running request */
     bool is_idle_request; /* which may be given up at any time */
     bool may_replace, is_synced, has_saved_copy;
+    bool has_checked_version; /* of the primary, since `client` was created */
+    bool is_primary_too_old;  /* as of the last check */
     uint64_t part;         /* see struct pull */
     uint64_t primary_term; /* the highest that it has seen */
     uint64_t goal_sequence, goal_ns; /* the primary had this commit at that time */

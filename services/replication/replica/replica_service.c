@@ -434,7 +434,7 @@ static sdb_status start(sdb_server *server, void **out_state)
     return SDB_OK;
 }
 
-/* One that has not confirmed its format level would have statements refused needlessly. */
+/* One that has not pulled since the start may have been promoted, or upgraded. */
 static bool has_silent_replica(const struct replica_service *s)
 {
     for (size_t i = 0; i < s->replica_count; i++)

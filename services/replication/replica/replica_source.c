@@ -250,7 +250,6 @@ static bool write_batch(struct replica_service *s, struct downstream *replica,
     }
     sdb__batch_head_write(out, &head);
     if (head.kind != BATCH_ENTRIES) return !replica->is_copying || head.snapshot_id;
-    if (sdb__formats_write_probe(s, replica, out)) return true;
     size = out->buffer.size;
     sdb__backlog_write(&s->backlog, &replica->pull, s->durable_sequence, BATCH_BYTES, out);
     if (out->buffer.size < BATCH_BYTES && out->buffer.size > size)

@@ -27,15 +27,11 @@ enum server_role {
 
 enum replication_mode { MODE_ASYNC, MODE_SEMI_SYNC, MODE_SYNC };
 
-/* What a server knows of the format level of a replica. Times are 0 for none. */
+/* What a server knows of the format level of a replica. */
 struct replica_format {
     unsigned level, stored_level;
-    bool is_confirmed;         /* since this server started */
-    uint64_t raise_ns;         /* from when a higher level that it states counts */
-    uint64_t awaited_sequence; /* of the last reply to a pull that did not wait */
-    uint64_t probed_ns;
-    uint64_t probe_checksum; /* of a probe whose outcome is in the next pull, or 0 */
-    struct net_address probed_peer;
+    bool is_confirmed; /* since this server started */
+    uint64_t raise_ns; /* from when a higher level that it states counts, or 0 */
 };
 
 /* A replica of this server. */
@@ -167,11 +163,8 @@ void sdb__source_pull(struct api_request *request);
 void sdb__formats_apply(struct replica_service *s);
 /* The rest is for a replica whose pull is waiting. */
 void sdb__formats_note_pull(struct replica_service *s, struct downstream *replica);
-/* Fails with SDB_INVALID if it is known not to read a format that the database uses. */
+/* Fails with SDB_INVALID if it is too old, or cannot read a format that the database uses. */
 sdb_status sdb__formats_check(const struct replica_service *s, const struct downstream *replica);
-/* For each reply with entries. Returns true if it has written a probe in their place. */
-bool sdb__formats_write_probe(struct replica_service *s, struct downstream *replica,
-                              struct text_writer *out);
 
 /* ---- replica_chunks.c ---- */
 void sdb__source_chunk(struct api_request *request);

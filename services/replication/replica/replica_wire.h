@@ -9,13 +9,13 @@
 #include "engine/text/text_writer.h"
 
 #define PULL_PATH "/v1/replica/pull"
+#define VERSION_PATH "/v1/whoami"
 #define FENCE_PATH "/v1/replica/fence"
 #define SNAPSHOT_PATH "/v1/replica/snapshot"
 
 enum { DATABASE_ID_BYTES = 16, PULL_WAIT_MS = 1000 };
 enum {
     PULL_TRANSIENT = 1, /* the replica keeps nothing across a restart, so it never counts */
-    PULL_PIECES = 2,    /* it understands transactions in pieces */
     PULL_FEEDS_OLDER = 4, /* the level is that of a replica that follows it */
     PULL_LEVEL_SHIFT = 3  /* the higher bits are its format level, or 0 */
 };

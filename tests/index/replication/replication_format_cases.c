@@ -5,11 +5,15 @@
 #include "engine/pager/map.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/format_level.h"
+#include "index/kv/core/txn_features.h"
 #include "index/kv/read/read.h"
 #include "index/kv/replication/replication_entry.h"
-#include "index/kv/replication/replication_probe.h"
 #include "index/kv/replication/replication_state.h"
 #include "tests/index/replication/replication_fixture.h"
+
+/* This process stands in for the next release, which has added NEW_FEATURE. */
+enum { PREVIOUS = FORMAT_LEVEL_CURRENT, NEXT = FORMAT_LEVEL_END };
+enum { NEW_FEATURE = FEATURE_SQL_STANDARD };
 
 static struct group g;
 
@@ -20,253 +24,158 @@ static void limit_to(enum format_readers readers, unsigned level)
 
 static void set_up(void)
 {
+    sdb__format_level_set_next(NEW_FEATURE);
+    sdb__format_level_set_own(NEXT);
     group_open(&g);
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_3);
-    ck_assert_str_eq(sql_rows(g.leader->sql, "CREATE TABLE t(a, b); CREATE TABLE u(a, b); "
-                                             "CREATE TABLE e(v VECTOR(2)) STRICT"), "");
+    limit_to(READERS_MEMBERS, PREVIOUS);
+    ck_assert_str_eq(sql_rows(g.leader->sql, "CREATE TABLE t(a, b)"), "");
 }
 
 static void tear_down(void)
 {
+    sdb__format_level_set_next(0);
     sdb__format_level_set_own(FORMAT_LEVEL_CURRENT);
     group_close(&g);
 }
 
-static unsigned level_of_file(const struct member *m)
+static bool file_has(const struct member *m, uint32_t feature)
 {
-    return sdb__format_level_of(sdb__pager_superblock(m->db->pager)->features);
+    return sdb__pager_superblock(m->db->pager)->features & feature;
 }
 
-static unsigned level_of_last_entry(void)
+static bool last_entry_states(uint32_t feature)
 {
     struct entry_head head;
     struct bytes payload;
 
     OK(sdb__entry_parse(g.log[g.last_index].bytes, &head, &payload));
-    return sdb__format_level_of(head.features);
+    return head.features & feature;
 }
 
 static const char *const new_statements[] = {
-    "CREATE TABLE n(a INT[]) STRICT",
-    "CREATE TABLE n(a DATE) TYPED, UNCHECKED",
-    "CREATE TABLE n(a DEFAULT '1'::INT)",
-    "CREATE MATERIALIZED VIEW n AS SELECT count(*) FROM t",
-    "CREATE VIEW n AS SELECT a FROM t UNION BY NAME SELECT b FROM u",
-    "CREATE VIEW n AS SELECT * FROM t PIVOT (count(*) FOR a IN (1, 2))",
-    "CREATE VIEW n AS SELECT {x: a} FROM t",
-    "CREATE VIEW n AS SELECT v <=> '[1, 2]' FROM e",
-    "CREATE TRIGGER n AFTER INSERT ON t BEGIN TRUNCATE u; END",
-    "CREATE TRIGGER n AFTER INSERT ON t BEGIN DELETE FROM u USING e; END",
-    "CREATE TRIGGER n AFTER INSERT ON t BEGIN UPDATE u SET a = DEFAULT; END"};
+    "CREATE TABLE n(a INT[]) STRICT", "CREATE MATERIALIZED VIEW n AS SELECT count(*) FROM t"};
 
 START_TEST(a_new_format_waits_for_the_oldest_reader)
 {
     sdb_sql *sql = g.leader->sql;
 
-    BALKS(new_statements[_i], "member seven has confirmed only that of 0.3.0");
+    BALKS(new_statements[_i], "member seven has not confirmed it");
     DO("INSERT INTO t VALUES (1, 2)");
-    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_4);
-    ck_assert_uint_lt(level_of_last_entry(), FORMAT_LEVEL_0_4);
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+    ck_assert(!file_has(g.leader, NEW_FEATURE) && !last_entry_states(NEW_FEATURE));
+    limit_to(READERS_MEMBERS, NEXT);
     DO(new_statements[_i]);
     member_apply(g.follower);
-    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_4);
+    ck_assert(file_has(g.follower, NEW_FEATURE));
 }
 END_TEST
 
-START_TEST(what_the_old_release_accepted_keeps_its_form)
+/* _i: a level that is unconfirmed, or was stored for a release that is now refused. */
+START_TEST(no_reader_holds_back_a_format_of_the_oldest_level)
 {
-    sdb_sql *sql = g.leader->sql;
-
-    DO("CREATE VIEW words AS SELECT a::INT AS pivot, b AS truncate FROM t JOIN u USING (a, b); "
-       "CREATE TABLE early AS SELECT DATE '2026-01-01' AS day");
-    GIVES("SELECT sql FROM sqlite_schema WHERE name = 'early'",
-          "CREATE TABLE early(day DATE) TYPED");
-    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_4);
-    sdb__db_set_format_limit(g.leader->db, READERS_MEMBERS, NULL);
-    DO("CREATE TABLE later AS SELECT DATE '2026-01-01' AS day");
-    GIVES("SELECT sql FROM sqlite_schema WHERE name = 'later'",
-          "CREATE TABLE later(day DATE) TYPED, UNCHECKED");
-    ck_assert_uint_eq(level_of_file(g.leader), FORMAT_LEVEL_0_4);
+    sdb__format_level_set_next(0);
+    limit_to(READERS_MEMBERS, (unsigned)_i);
+    limit_to(READERS_REPLICAS, (unsigned)_i);
+    ck_assert_uint_eq(sdb__db_format_version(g.leader->db).level, FORMAT_LEVEL_OLDEST);
+    OK(sdb__db_need_feature(g.leader->db, FEATURE_SQL_TYPES | FEATURE_SQL_STANDARD |
+                                              FEATURE_SQL_CHUNKS | FEATURE_SQL_RECORDED_RESULTS));
+    kv_put_text(kv_keyspace(g.leader->db, "data"), "key", "value");
+    member_apply(g.follower);
+    ck_assert(file_has(g.follower, FEATURE_SQL_RECORDED_RESULTS));
 }
 END_TEST
 
-START_TEST(large_values_stay_in_their_rows_until_all_members_are_new)
+START_TEST(a_follower_refuses_an_entry_above_its_level)
+{
+    member_apply(g.follower);
+    limit_to(READERS_MEMBERS, NEXT);
+    const uint64_t index = g.last_index + 1;
+
+    OK(sdb__db_need_feature(g.leader->db, NEW_FEATURE));
+    ck_assert_str_eq(sql_rows(g.leader->sql, "INSERT INTO t VALUES (1, 2)"), "");
+    sdb__format_level_set_own(PREVIOUS);
+    IS(sdb_replication_apply(g.follower->replication, (sdb_position){g.log[index].term, index},
+                             g.log[index].bytes), SDB_INVALID);
+    ck_assert(!file_has(g.follower, NEW_FEATURE));
+}
+END_TEST
+
+START_TEST(large_values_reach_a_follower_in_chunks)
 {
     sdb_sql *sql = g.leader->sql;
 
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
-    DO("INSERT INTO t VALUES (1, hex(zeroblob(10000)))");
-    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_5);
-    ck_assert_ptr_null(sdb__keyspace_by_name(g.leader->db, "sql/t/1+chunks"));
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_5);
-    DO("UPDATE t SET a = 2");
+    DO("INSERT INTO t VALUES (1, hex(zeroblob(10000))); UPDATE t SET a = 3; UPDATE t SET a = 2");
     member_apply(g.follower);
-    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_5);
-    ck_assert_ptr_null(sdb__keyspace_by_name(g.follower->db, "sql/t/1+chunks")); /* the bit first */
-    DO("UPDATE t SET a = 3; UPDATE t SET a = 2");
-    member_apply(g.follower);
+    ck_assert(file_has(g.follower, FEATURE_SQL_CHUNKS));
     ck_assert_ptr_nonnull(sdb__keyspace_by_name(g.follower->db, "sql/t/1+chunks"));
     sql = g.follower->sql;
     GIVES("SELECT a, b = hex(zeroblob(10000)) FROM t", "2|1");
 }
 END_TEST
 
-START_TEST(an_index_on_a_view_waits_until_all_members_are_new)
+START_TEST(an_index_on_a_view_reaches_a_follower)
 {
     sdb_sql *sql = g.leader->sql;
 
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+    limit_to(READERS_MEMBERS, NEXT);
     DO("CREATE MATERIALIZED VIEW v AS SELECT a, sum(b) s FROM t GROUP BY a");
-    BALKS("CREATE INDEX i ON v(s)", "has confirmed only that of 0.4.0");
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_5);
     DO("CREATE INDEX i ON v(s); INSERT INTO t VALUES (1, 5), (2, 3)");
     member_apply(g.follower);
-    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_5);
+    ck_assert(file_has(g.follower, FEATURE_SQL_3_54));
     sql = g.follower->sql;
     GIVES("SELECT a FROM v INDEXED BY i; PRAGMA quick_check", "2;1;ok");
 }
 END_TEST
 
-START_TEST(timestamp_keys_keep_the_old_form_until_all_members_are_new)
-{
-    sdb_sql *sql = g.leader->sql;
-
-    DO("CREATE TABLE k(at TIMESTAMP PRIMARY KEY, active BOOLEAN, s TEXT) STRICT;"
-       "CREATE INDEX recent ON k(s, at) WHERE active = 1;"
-       "INSERT INTO k VALUES ('2026-01-01 10:00:00.0', 1, 'a'); ALTER TABLE k RENAME s TO name;"
-       "ALTER TABLE k ALTER name TYPE ANY; REINDEX");
-    BALKS("INSERT INTO k VALUES ('2026-01-01 10:00:00', 1, 'b')", "UNIQUE constraint failed");
-    BALKS("CREATE INDEX changed ON k(nullif(at, substr(at, 1, 19)))", "member seven");
-    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_4);
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
-    DO("REINDEX");
-    ck_assert_uint_eq(level_of_file(g.leader), FORMAT_LEVEL_0_4);
-    GIVES("SELECT name FROM k WHERE at = '2026-01-01 10:00:00'; PRAGMA integrity_check", "a;ok");
-}
-END_TEST
-
-#define TEN "'2026-01-01 10:00:00"
-
-START_TEST(old_comparisons_in_indexes_are_maintained_until_all_members_are_new)
-{
-    sdb_sql *sql = g.leader->sql;
-
-    DO("CREATE TABLE k(n INT, at TIMESTAMP, fin TIMESTAMP, flag BOOLEAN, s TEXT) STRICT;"
-       "INSERT INTO k VALUES (1, " TEN ".000', " TEN ".500', TRUE, 'a');"
-       "CREATE UNIQUE INDEX later ON k(max(at, fin));"
-       "CREATE INDEX listed ON k(n) WHERE trim(s) IN (flag, NULL) OR s = 'b';"
-       "INSERT INTO k VALUES (2, " TEN ".70', " TEN ".70', TRUE, 'b'), (3, NULL, NULL, 0, 'b');"
-       "UPDATE k SET fin = " TEN ".9' WHERE n = 2; DELETE FROM k WHERE n = 3");
-    BALKS("INSERT INTO k(at, fin) VALUES (" TEN "', " TEN ".5')", "UNIQUE constraint failed");
-    BALKS("INSERT INTO k(at, fin) VALUES (" TEN ".1', " TEN ".10')", "index \"later\": this needs");
-    BALKS("UPDATE k SET s = '1.0'", "index \"listed\"");
-    BALKS("UPDATE k SET s = '1.0'", "member seven");
-    BALKS("CREATE INDEX spelled ON k(coalesce(replace(at, ' ', 'T'), at) < fin)", "member seven");
-    member_apply(g.follower);
-    ck_assert_uint_lt(level_of_file(g.follower), FORMAT_LEVEL_0_4);
-    /* A stale index is read only if it has exactly the entries of the table's rows. */
-    for (int i = 0; i < 2; i++) {
-        const char *query = i ? "SELECT n FROM k WHERE max(at, fin) = " TEN ".9'"
-                              : "SELECT n FROM k WHERE n > 0 AND "
-                                "(trim(s) IN (flag, NULL) OR s = 'b')";
-        char explain[160];
-
-        GIVES(query, "2");
-        (void)snprintf(explain, sizeof explain, "EXPLAIN QUERY PLAN %s", query);
-        ck_assert_ptr_nonnull(strstr(sql_rows(sql, explain), i ? "later" : "listed"));
-    }
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
-    GIVES("UPDATE k SET s = '1.0'; PRAGMA integrity_check", "ok");
-    ck_assert_uint_eq(level_of_file(g.leader), FORMAT_LEVEL_0_4);
-}
-END_TEST
-
-START_TEST(old_comparisons_in_generated_columns_are_maintained_too)
-{
-    sdb_sql *sql = g.leader->sql;
-
-    DO("CREATE TABLE k(at TIMESTAMP, fin TIMESTAMP, g TIMESTAMP AS (nullif(fin, at))) STRICT;"
-       "INSERT INTO k VALUES (" TEN ".0', " TEN ".0'), (" TEN "', " TEN ".50');"
-       "CREATE INDEX by_g ON k(g); UPDATE k SET fin = " TEN ".60' WHERE g IS NOT NULL;"
-       "DELETE FROM k WHERE g IS NULL");
-    BALKS("UPDATE k SET at = " TEN ".6'", "generated column of table \"k\": this needs");
-    GIVES("SELECT g FROM k", "2026-01-01 10:00:00.60");
-    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_4);
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
-    GIVES("UPDATE k SET at = " TEN ".6'; SELECT g IS NULL FROM k; PRAGMA integrity_check", "1;ok");
-}
-END_TEST
-
-START_TEST(definitions_that_only_resemble_corrected_ones_need_no_new_format)
-{
-    sdb_sql *sql = g.leader->sql;
-
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
-    DO("CREATE TABLE cpu(at TIMESTAMP, fin TIMESTAMP, v REAL, used INT) STRICT;"
-       "CREATE INDEX spare ON cpu(at) WHERE v - used > 0; CREATE MATERIALIZED VIEW hourly AS "
-       "SELECT time_bucket('1h', at) AS hour, avg(v) FROM cpu WHERE v >= 0 GROUP BY hour;"
-       "CREATE MATERIALIZED VIEW plain AS SELECT time_bucket('1h', a) AS hour, count(*) FROM t "
-       "WHERE b > 0 GROUP BY hour HAVING hour > '2020-01-01';"
-       "INSERT INTO cpu VALUES (" TEN "', NULL, 3, 1)");
-    GIVES("SELECT * FROM hourly; PRAGMA integrity_check", "2026-01-01 10:00:00|3.0;ok");
-    BALKS("CREATE INDEX late ON cpu(v) WHERE fin - at > 0", "member seven");
-    BALKS("CREATE MATERIALIZED VIEW early AS SELECT time_bucket('1h', a) AS hour, count(*) FROM t "
-          "WHERE hour <= '2024-01-31' GROUP BY hour", "member seven");
-    ck_assert_uint_eq(level_of_file(g.leader), FORMAT_LEVEL_0_4);
-}
-END_TEST
-
-START_TEST(reindex_names_the_old_member_or_waits_for_it)
-{
-    sdb_sql *sql = g.leader->sql;
-
-    DO("CREATE TABLE k(at TIMESTAMP, fin TIMESTAMP) STRICT; CREATE INDEX later ON k(max(at, fin));"
-       "CREATE TABLE s(at TIMESTAMP PRIMARY KEY) STRICT; INSERT INTO s VALUES (" TEN ".500')");
-    BALKS("REINDEX", "member seven");
-    DO("REINDEX s");
-    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_4);
-}
-END_TEST
-
 START_TEST(a_level_in_use_stays_usable_and_is_stated_after_a_restart)
 {
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
+    sdb__format_level_set_next(NEW_FEATURE | FEATURE_SQL_SHAPES);
+    limit_to(READERS_MEMBERS, NEXT);
     limit_to(READERS_REPLICAS, FORMAT_LEVEL_UNKNOWN);
-    ck_assert(!sdb__db_may_use_feature(g.leader->db, FEATURE_SQL_TYPES));
+    ck_assert(!sdb__db_may_use_feature(g.leader->db, FEATURE_SQL_SHAPES));
     ck_assert(sdb__db_may_use_feature(g.leader->db, FEATURE_SQL_ENGINES));
-    limit_to(READERS_REPLICAS, FORMAT_LEVEL_0_4);
+    limit_to(READERS_REPLICAS, NEXT);
     ck_assert_str_eq(sql_rows(g.leader->sql, new_statements[0]), "");
     member_apply(g.follower);
     member_close(g.follower);
     member_open(g.follower);
     group_switch(&g);
     limit_to(READERS_MEMBERS, FORMAT_LEVEL_UNKNOWN);
-    ck_assert(sdb__db_may_use_feature(g.leader->db, FEATURE_SQL_TIME_KEYS));
+    ck_assert(sdb__db_may_use_feature(g.leader->db, FEATURE_SQL_SHAPES));
     ck_assert_str_eq(sql_rows(g.leader->sql, "INSERT INTO t VALUES (1, 2)"), "");
-    ck_assert_uint_eq(level_of_last_entry(), FORMAT_LEVEL_0_4);
+    ck_assert(last_entry_states(NEW_FEATURE));
 }
 END_TEST
+
+static sdb_txn *begin_with_new_feature(void)
+{
+    sdb_keyspace *data = kv_keyspace(g.leader->db, "data");
+    sdb_txn *txn = kv_begin(g.leader->db, SDB_TXN_WRITE);
+
+    OK(sdb__txn_need_feature(txn, NEW_FEATURE));
+    OK(sdb_put(txn, data, TEXT("key"), TEXT("value")));
+    return txn;
+}
 
 START_TEST(a_format_is_in_use_only_from_its_commit)
 {
     sdb_sql *sql = g.leader->sql;
 
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
-    DO("BEGIN; INSERT INTO t VALUES (1, zeroblob(5000)); ROLLBACK; INSERT INTO u VALUES (1, 2)");
-    ck_assert_uint_lt(level_of_last_entry(), FORMAT_LEVEL_0_5);
-    ck_assert_ptr_null(sdb__keyspace_by_name(g.leader->db, "sql/t/1+chunks"));
-    DO("BEGIN; INSERT INTO t VALUES (1, zeroblob(5000))");
-    limit_to(READERS_REPLICAS, FORMAT_LEVEL_0_4);
-    BALKS("COMMIT", "CONFLICT");
-    DO("INSERT INTO t VALUES (1, zeroblob(5000))");
+    limit_to(READERS_MEMBERS, NEXT);
+    sdb_txn_abort(begin_with_new_feature());
+    DO("INSERT INTO t VALUES (1, 2)");
+    ck_assert(!last_entry_states(NEW_FEATURE));
+    sdb_txn *txn = begin_with_new_feature();
+
+    limit_to(READERS_REPLICAS, PREVIOUS);
+    IS(sdb_txn_commit(txn), SDB_CONFLICT);
+    DO("INSERT INTO t VALUES (3, 4)");
     member_apply(g.follower);
-    ck_assert_uint_lt(level_of_file(g.follower), FORMAT_LEVEL_0_5);
-    limit_to(READERS_REPLICAS, FORMAT_LEVEL_CURRENT);
-    DO("INSERT INTO t VALUES (2, zeroblob(5000))");
+    ck_assert(!file_has(g.follower, NEW_FEATURE));
+    limit_to(READERS_REPLICAS, NEXT);
+    OK(sdb_txn_commit(begin_with_new_feature()));
     member_apply(g.follower);
-    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_5);
-    ck_assert_str_eq(sql_rows(g.follower->sql, "SELECT length(b) FROM t"), "5000;5000");
+    ck_assert(file_has(g.follower, NEW_FEATURE));
+    kv_expect(kv_keyspace(g.follower->db, "data"), "key", "value");
 }
 END_TEST
 
@@ -280,30 +189,24 @@ static bool is_value_compressed(const struct member *m, const char *key)
     return place_is_packed_extent(extent.place);
 }
 
-START_TEST(large_values_stay_uncompressed_until_all_members_are_new)
+START_TEST(every_member_compresses_from_the_first_value_that_shrinks)
 {
     const sdb_keyspace_options how = {.size = sizeof how, .compression = SDB_COMPRESSION_LZ4};
     static uint8_t zeros[20000], random[20000];
     sdb_keyspace *keyspace;
 
-    limit_to(_i ? READERS_REPLICAS : READERS_MEMBERS, FORMAT_LEVEL_0_5);
-    if (_i) limit_to(READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
     OK(sdb_keyspace_make(g.leader->db, "z", &how, &keyspace));
-    OK(sdb_put(NULL, keyspace, TEXT("early"), (sdb_slice){zeros, sizeof zeros}));
-    member_apply(g.follower);
-    ck_assert(!is_value_compressed(g.leader, "early") && !is_value_compressed(g.follower, "early"));
-    limit_to(_i ? READERS_REPLICAS : READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
     kv_fill(random, sizeof random, 0);
     OK(sdb_put(NULL, keyspace, TEXT("random"), (sdb_slice){random, sizeof random}));
-    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_6);
+    ck_assert(!file_has(g.leader, FEATURE_COMPRESSED_VALUES));
     OK(sdb_put(NULL, keyspace, TEXT("late"), (sdb_slice){zeros, sizeof zeros}));
     member_apply(g.follower);
-    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_6);
+    ck_assert(file_has(g.follower, FEATURE_COMPRESSED_VALUES));
     ck_assert(is_value_compressed(g.leader, "late") && is_value_compressed(g.follower, "late"));
     member_close(g.follower);
     member_open(g.follower);
     group_switch(&g);
-    ck_assert_uint_eq(sdb__db_format_level_in_use(g.leader->db), FORMAT_LEVEL_0_6);
+    ck_assert(g.leader->db->needed_features & FEATURE_COMPRESSED_VALUES);
 }
 END_TEST
 
@@ -313,8 +216,8 @@ START_TEST(a_refused_write_does_not_mark_a_follower)
 
     member_apply(g.follower);
     BALKS(new_statements[0], "not the leader");
-    ck_assert_int_eq(sdb__db_need_feature(g.follower->db, FEATURE_SQL_STANDARD), SDB_READONLY);
-    ck_assert_uint_lt(level_of_file(g.follower), FORMAT_LEVEL_0_4);
+    ck_assert_int_eq(sdb__db_need_feature(g.follower->db, NEW_FEATURE), SDB_READONLY);
+    ck_assert(!file_has(g.follower, NEW_FEATURE));
 }
 END_TEST
 
@@ -323,18 +226,18 @@ START_TEST(a_format_that_was_not_committed_ends_with_the_term)
     struct member *first = g.leader;
 
     member_apply(g.follower);
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
-    OK(sdb__db_need_feature(first->db, FEATURE_SQL_STANDARD));
-    ck_assert_uint_eq(sdb__db_format_level_in_use(first->db), FORMAT_LEVEL_0_4);
+    limit_to(READERS_MEMBERS, NEXT);
+    OK(sdb__db_need_feature(first->db, NEW_FEATURE));
+    ck_assert_uint_eq(sdb__db_format_level_in_use(first->db), NEXT);
     group_switch(&g);
     group_switch(&g);
     ck_assert_ptr_eq(g.leader, first);
     kv_put_text(kv_keyspace(first->db, "data"), "key", "value");
-    ck_assert_uint_lt(level_of_last_entry(), FORMAT_LEVEL_0_4);
-    ck_assert_uint_lt(level_of_file(first), FORMAT_LEVEL_0_4);
-    OK(sdb__db_need_feature(first->db, FEATURE_SQL_STANDARD));
+    ck_assert(!last_entry_states(NEW_FEATURE));
+    ck_assert(!file_has(first, NEW_FEATURE));
+    OK(sdb__db_need_feature(first->db, NEW_FEATURE));
     kv_put_text(kv_keyspace(first->db, "data"), "key", "other");
-    ck_assert_uint_eq(level_of_file(first), FORMAT_LEVEL_0_4);
+    ck_assert(file_has(first, NEW_FEATURE));
 }
 END_TEST
 
@@ -372,18 +275,18 @@ START_TEST(a_format_that_a_guest_was_granted_outlasts_the_term)
     sdb_keyspace *data = kv_keyspace(guest, "data");
 
     g.has_no_quorum = _i;
-    IS(sdb__db_need_feature(guest, FEATURE_SQL_STANDARD), _i ? SDB_BUSY : SDB_OK);
+    IS(sdb__db_need_feature(guest, NEW_FEATURE), _i ? SDB_BUSY : SDB_OK);
     g.has_no_quorum = false;
     member_apply(&owner);
     const uint64_t last_index = g.last_index;
 
-    OK(sdb__db_need_feature(guest, FEATURE_SQL_STANDARD));
+    OK(sdb__db_need_feature(guest, NEW_FEATURE));
     ck_assert_uint_eq(g.last_index, last_index);
     lose_and_regain_the_term();
     kv_put_text(data, "key", "value");
     member_apply(g.follower);
-    ck_assert_uint_eq(level_of_last_entry(), FORMAT_LEVEL_0_4);
-    ck_assert_uint_eq(level_of_file(g.follower), FORMAT_LEVEL_0_4);
+    ck_assert(last_entry_states(NEW_FEATURE));
+    ck_assert(file_has(g.follower, NEW_FEATURE));
     OK(sdb_close(guest));
     member_close(&owner);
     kv_folder_remove(&folder);
@@ -425,7 +328,6 @@ START_TEST(an_append_that_waits_into_a_new_term_sends_the_whole_value)
     sdb_keyspace *data = kv_keyspace(db, "data");
     sdb_txn *txn = kv_begin(db, SDB_TXN_BATCH);
 
-    limit_to(READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
     db->options.flags |= SDB_OPEN_REPLICATE_APPENDS;
     OK(sdb_put(txn, data, TEXT("key"), (sdb_slice){large, sizeof large}));
     IS(sdb_txn_commit_async(txn, expect_commit, NULL), SDB_END);
@@ -434,54 +336,8 @@ START_TEST(an_append_that_waits_into_a_new_term_sends_the_whole_value)
     g.leader->replication->options.pending_max_bytes = 1; /* so that the append waits */
     g.meanwhile = lose_and_regain_the_term;
     OK(sdb_merge(NULL, data, SDB_MERGE_APPEND, TEXT("key"), TEXT("more")));
-    ck_assert_uint_lt(level_of_file(g.leader), FORMAT_LEVEL_0_5);
+    ck_assert(!file_has(g.leader, FEATURE_REPLICATED_APPENDS));
     ck_assert_uint_gt(g.last_index - last_index, sizeof large / KIB); /* entries have 1 KiB */
-}
-END_TEST
-
-static void *join_and_leave(void *stops)
-{
-    while (!*(_Atomic bool *)stops) {
-        limit_to(READERS_MEMBERS, FORMAT_LEVEL_0_4);
-        limit_to(READERS_MEMBERS, FORMAT_LEVEL_CURRENT);
-    }
-    return NULL;
-}
-
-START_TEST(a_merge_commits_while_an_old_reader_joins)
-{
-    sdb_db *db = g.leader->db;
-    sdb_keyspace *data = kv_keyspace(db, "data");
-    _Atomic bool stops = false;
-    pthread_t thread;
-
-    db->options.flags |= SDB_OPEN_REPLICATE_APPENDS;
-    ck_assert_int_eq(pthread_create(&thread, NULL, join_and_leave, (void *)&stops), 0);
-    for (unsigned i = 0; i < 20000; i++) {
-        db->needed_features &= ~(uint32_t)FEATURE_REPLICATED_APPENDS; /* as before its first use */
-        MUST(sdb_merge(NULL, data, SDB_MERGE_APPEND, TEXT("key"), TEXT("")));
-    }
-    stops = true;
-    ck_assert_int_eq(pthread_join(thread, NULL), 0);
-}
-END_TEST
-
-START_TEST(a_probe_leaves_no_trace)
-{
-    uint8_t room[PROBE_ENTRY_BYTES];
-    uint64_t checksum;
-
-    member_apply(g.follower);
-    const sdb_replication_info info = member_info(g.follower);
-    const struct probe_entry probe = {info.applied.term, info.sequence, info.checksum,
-                                      sdb__format_level_features(FORMAT_LEVEL_0_4)};
-
-    OK(sdb_replication_apply(g.follower->replication, (sdb_position){probe.term, INT64_MAX},
-                             sdb__replication_probe_entry(&probe, room, &checksum)));
-    ck_assert_str_eq(sql_rows(g.leader->sql, "INSERT INTO t VALUES (1, 2)"), "");
-    member_apply(g.follower);
-    ck_assert_uint_eq(content_digest(g.follower->db), content_digest(g.leader->db));
-    ck_assert_uint_lt(level_of_file(g.follower), FORMAT_LEVEL_0_4);
 }
 END_TEST
 
@@ -493,23 +349,18 @@ TCase *format_cases(void)
     tcase_set_timeout(cases, 30);
     tcase_add_loop_test(cases, a_new_format_waits_for_the_oldest_reader, 0,
                         sizeof new_statements / sizeof *new_statements);
-    tcase_add_test(cases, what_the_old_release_accepted_keeps_its_form);
-    tcase_add_test(cases, an_index_on_a_view_waits_until_all_members_are_new);
-    tcase_add_test(cases, large_values_stay_in_their_rows_until_all_members_are_new);
-    tcase_add_test(cases, timestamp_keys_keep_the_old_form_until_all_members_are_new);
-    tcase_add_test(cases, old_comparisons_in_indexes_are_maintained_until_all_members_are_new);
-    tcase_add_test(cases, old_comparisons_in_generated_columns_are_maintained_too);
-    tcase_add_test(cases, definitions_that_only_resemble_corrected_ones_need_no_new_format);
-    tcase_add_test(cases, reindex_names_the_old_member_or_waits_for_it);
+    tcase_add_loop_test(cases, no_reader_holds_back_a_format_of_the_oldest_level, 0,
+                        FORMAT_LEVEL_OLDEST);
+    tcase_add_test(cases, a_follower_refuses_an_entry_above_its_level);
+    tcase_add_test(cases, large_values_reach_a_follower_in_chunks);
+    tcase_add_test(cases, an_index_on_a_view_reaches_a_follower);
     tcase_add_test(cases, a_level_in_use_stays_usable_and_is_stated_after_a_restart);
     tcase_add_test(cases, a_format_is_in_use_only_from_its_commit);
-    tcase_add_loop_test(cases, large_values_stay_uncompressed_until_all_members_are_new, 0, 2);
+    tcase_add_test(cases, every_member_compresses_from_the_first_value_that_shrinks);
     tcase_add_test(cases, a_refused_write_does_not_mark_a_follower);
     tcase_add_test(cases, a_format_that_was_not_committed_ends_with_the_term);
     tcase_add_loop_test(cases, a_format_that_a_guest_was_granted_outlasts_the_term, 0, 2);
     tcase_add_test(cases, a_grant_does_not_conflict_with_the_transaction_that_needs_it);
     tcase_add_test(cases, an_append_that_waits_into_a_new_term_sends_the_whole_value);
-    tcase_add_test(cases, a_merge_commits_while_an_old_reader_joins);
-    tcase_add_test(cases, a_probe_leaves_no_trace);
     return cases;
 }

@@ -319,9 +319,8 @@ def demo():
         nodes = re.findall(r"node \d +(\S+) +redis (\S+) +pid (\d+)", text)
         assert Redis(nodes[1][1], None).call("SET", "a", "b") == "OK"
         assert run_sdb("cluster", "status", nodes[2][0]).stdout.count("follower") == 2
-        for compatibility, count in ("0.4", 2), ("0.4.0", 0):
-            status = run_sdb("cluster", "status", nodes[2][0], "--compatibility", compatibility)
-            assert (status.returncode, status.stdout.count("format")) == (0, count), status
+        status = run_sdb("cluster", "status", nodes[2][0])
+        assert (status.returncode, status.stdout.count("format")) == (0, 2), status
     finally:
         process.send_signal(signal.SIGINT)
     assert process.wait() == 0 and not os.listdir()

@@ -404,42 +404,15 @@ def stopped_follower(cluster):
     assert all(not receive(wait).json().get("messages") for wait in waits)
 
 
-def old_follower(cluster):
-    leader, follower = prepare(cluster)
-    FaultyProxy.fault = lambda channel, _, data: (
-        data.replace(b"host: leader-with-pings", b"host: leader") if channel == HTTP_CHANNEL
-        else data)
-    waits, token = start_waits(leader, follower)
-    offer(leader, token)
-    check_replies(follower, *(receive(wait).json() for wait in waits))
-    waits, token = start_waits(leader, follower)
-    follower.process.send_signal(signal.SIGSTOP)
-    wait_for(lambda: any(m["health"] != "ok" for m in leader.status()["members"]), "the silence")
-    offer(leader, token)
-    check_nothing_was_taken(leader)
-
-
-def check_probe(follower, rewrite):
-    for count, from_follower in enumerate((True, False), 1):
-        FaultyProxy.fault = lambda channel, is_client, data, side=from_follower: (
-            data if channel != HTTP_CHANNEL
-            else None if is_client == side and len(data) > 1400 else rewrite(data))
-        wait_for(lambda n=count: follower.log().count("drop large packets") == n, "the problem")
-        FaultyProxy.fault = lambda channel, _, data: (
-            rewrite(data) if channel == HTTP_CHANNEL else data)
-        wait_for(lambda n=count: follower.log().count("works again") == n, "the recovery")
-
-
 def probe(cluster):
     leader, follower = prepare(cluster)
-    check_probe(follower, lambda data: data)
+    for count, from_follower in enumerate((True, False), 1):
+        FaultyProxy.fault = lambda channel, is_client, data, side=from_follower: (
+            None if channel == HTTP_CHANNEL and is_client == side and len(data) > 1400 else data)
+        wait_for(lambda n=count: follower.log().count("drop large packets") == n, "the problem")
+        FaultyProxy.fault = None
+        wait_for(lambda n=count: follower.log().count("works again") == n, "the recovery")
     assert "/peer/probe" not in leader.log() + leader.call("GET", "/metrics").decode()
-
-
-def old_leader(cluster):
-    leader, follower = prepare(cluster)
-    check_probe(follower, lambda data: data.replace(b"/peer/probe", b"/peer/other"))
-    wait_for(lambda: "/console/grid.js" in leader.log(), "the line of the request")
 
 
 def main(sdb, scenario):

@@ -22,8 +22,6 @@ if [ "$(test_count 0 1)" = 1 ]; then
     python_check "a stale read replica goes on waiting in XREAD" $script stale_replica
     python_check "a blocking pop does not run after its client has left" $script leaving_pop
     python_check "a stopped follower's waits take nothing" $script stopped_follower
-    python_check "nor do those of a silent follower that answers no pings" $script old_follower
     python_check "a follower reports a path that drops large packets" $script probe
-    python_check "and does so with a leader that lacks the probe's route" $script old_leader
 fi
 done_testing

@@ -8,6 +8,7 @@
  * to a join. It may fail, but must not crash or leak. 8 bytes of 0xEE stand for its id.
  */
 #include "engine/base/bytes.h"
+#include "index/kv/core/format_level.h"
 #include "services/cluster/node/node_codec.h"
 #include "tests/services/cluster/node/node_fixture.h"
 
@@ -59,6 +60,18 @@ static void deliver(struct peer_transport *transport, sdb_slice message)
     sdb__netsim_run(network, 5 * NET_MS);
 }
 
+/* Without this statement, the node would drop most messages unread. */
+static void state_level(struct peer_transport *transport)
+{
+    const struct node_message message = {.type = MESSAGE_FEATURES, .id = FORMAT_LEVEL_CURRENT,
+                                         .offset = FORMAT_LEVEL_CURRENT};
+    struct buffer bytes = {0};
+
+    SUCCEEDS(sdb__node_message_encode(&sdb__mem_default, &message, &bytes));
+    deliver(transport, (sdb_slice){bytes.data, bytes.size});
+    sdb__buffer_done(&sdb__mem_default, &bytes);
+}
+
 static void send_to_node(sdb_slice input)
 {
     const struct peer_channel_options channel = {.message = ignore, .allows_joining = true};
@@ -76,6 +89,7 @@ static void send_to_node(sdb_slice input)
     SUCCEEDS(sdb__peer_open(peer->loop, &options, &peer->transport));
     for (int number = PEER_CHANNEL_JOIN; number <= PEER_CHANNEL_SNAPSHOT; number++)
         sdb__peer_open_channel(peer->transport, (enum peer_channel)number, &channel);
+    state_level(peer->transport);
     for (unsigned count = 0; input.size && count < 16; count++)
         deliver(peer->transport, next_message(&input));
     sdb__netsim_run(network, 2 * NET_MS * HEARTBEAT_MS);

@@ -14,5 +14,6 @@ void add_write_cases(TCase *cases);
 void add_member_cases(TCase *cases);
 void add_wait_cases(TCase *cases);
 void add_health_cases(TCase *cases);
+void add_level_cases(TCase *cases);
 
 #endif

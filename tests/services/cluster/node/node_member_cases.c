@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* node_member_cases.c: joining, moving, leaving, leadership transfer and forced recovery. */
 #include "engine/base/status.h"
-#include "index/kv/core/format_level.h"
 #include "tests/services/cluster/node/node_cases.h"
 
 static sdb_status remove_member(struct host *leader, uint64_t id)
@@ -102,21 +101,6 @@ START_TEST(a_file_with_other_data_is_refused_and_unchanged)
     host_join(&hosts[1], &hosts[0]);
     expect_failure(&hosts[1], NODE_FAILED, "holds the data of cluster");
     kv_expect(kv_keyspace(hosts[1].db, "mine"), "key", "value");
-}
-END_TEST
-
-START_TEST(a_node_that_lacks_a_format_in_use_cannot_join)
-{
-    size_t count;
-
-    cluster_form(1);
-    OK(sdb__db_check_feature(hosts[0].db, FEATURE_SQL_STANDARD, true));
-    sdb__format_level_set_own(FORMAT_LEVEL_0_3);
-    host_join(&hosts[1], &hosts[0]);
-    expect_failure(&hosts[1], NODE_FAILED, "uses format level 3");
-    sdb__format_level_set_own(FORMAT_LEVEL_CURRENT);
-    (void)sdb__node_members(hosts[0].node, &count);
-    ck_assert_uint_eq(count, 1);
 }
 END_TEST
 
@@ -442,7 +426,6 @@ void add_member_cases(TCase *cases)
     tcase_add_test(cases, existing_data_reaches_a_node_that_joins_through_a_follower);
     tcase_add_test(cases, a_restart_needs_no_options_and_keeps_the_ids);
     tcase_add_test(cases, a_file_with_other_data_is_refused_and_unchanged);
-    tcase_add_test(cases, a_node_that_lacks_a_format_in_use_cannot_join);
     tcase_add_test(cases, a_failed_join_leaves_an_ordinary_file);
     tcase_add_loop_test(cases, a_join_ends_only_if_the_seed_keeps_closing_without_an_answer, 0, 2);
     tcase_add_test(cases, a_log_without_its_database_is_refused);

@@ -30,5 +30,6 @@ int main(void)
     add_part(suite, "members", add_member_cases, true);
     add_part(suite, "waits", add_wait_cases, true);
     add_part(suite, "health", add_health_cases, true);
+    add_part(suite, "levels", add_level_cases, true);
     return suite_run(suite);
 }

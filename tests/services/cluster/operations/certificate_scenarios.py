@@ -165,15 +165,4 @@ def renewals(sdb: str) -> None:
         cluster.add()
 
 
-def release_0_3(sdb: str) -> None:
-    options = (*FAST_TIMERS, "--set=compatibility=0.3", *issue("n", "IP:127.0.0.1"))
-    with Cluster(sdb, options, size=1) as cluster:
-        node = cluster.nodes[0]
-        issue("n", "IP:127.0.0.1", end=PAST)
-        node.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: "reloaded" in node.log(), "a reload")
-        assert re.search("may be refused.*expired on 2001", node.log()), node.log()
-        assert b'tls_certificate"} 978307200' in node.call("GET", "/metrics")
-
-
-run_scenario(host_names, wrong_names, leaderless, renewals, release_0_3)
+run_scenario(host_names, wrong_names, leaderless, renewals)

@@ -9,7 +9,6 @@ if [ -x /usr/bin/python3 ] && command -v openssl >/dev/null; then
     python_check "a certificate for another name is refused, also on a relay" $script wrong_names
     python_check "leaderless members verify their listed names" $script leaderless
     python_check "a reload keeps the old certificate if the new one is faulty" $script renewals
-    python_check "with compatibility=0.3, it only warns" $script release_0_3
 else
     skip "needs python3 and openssl"
 fi

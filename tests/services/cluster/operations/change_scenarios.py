@@ -149,7 +149,7 @@ def names(sdb: str) -> None:
 
 
 def upgrade(sdb: str) -> None:
-    """A transaction in pieces would stop a member or a read replica of release 0.2.0."""
+    """Members and replicas of the previous release also apply transactions in pieces."""
     def replace_program(node: Node) -> None:
         node.command[0] = sdb
 
@@ -162,24 +162,17 @@ def upgrade(sdb: str) -> None:
                              {"sql": f"SELECT count(*) FROM {table}"})
         return reply.status == 200 and reply.json()["rows"] == [[10000]]
 
-    def interleaves() -> bool:
-        return cluster.leader(members).status()["interleaves"]
-
     with Cluster(os.environ["SDB_PREVIOUS"]) as cluster:
         members = cluster.nodes[:]
-        has_pieces = "interleaves" in members[0].status()
         with MixedBank(members) as bank:
             bank.advance()
             restart_each(cluster, bank, replace_program, members[:2])
             expect(200, members, "POST", "/v1/cluster/transfer", {"to": members[0].id})
             bank.advance()
             insert_large("mixed")
-            assert members[0].status()["interleaves"] == has_pieces
             wait_for(lambda: has_large(members[2], "mixed"), "the old member to apply it")
             restart_each(cluster, bank, replace_program, members[2:])
-            wait_for(interleaves, "the members to confirm pieces")
             with read_replica(cluster, members[1], os.environ["SDB_PREVIOUS"]) as replica:
-                wait_for(lambda: interleaves() == has_pieces, "the old replica to be noticed")
                 insert_large("followed")
                 wait_for(lambda: has_large(replica, "followed"), "the old replica to apply it")
             expect(200, cluster.nodes, "POST", "/v1/shards/rebalance", {"groups": 4})

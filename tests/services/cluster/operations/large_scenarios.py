@@ -37,7 +37,6 @@ def insert(sdb: str) -> None:
         leader = cluster.leader()
         leader.sql("CREATE TABLE t(id INTEGER PRIMARY KEY, v)")
         leader.sql("CREATE TABLE small(n)")
-        wait_for(lambda: leader.status()["interleaves"], "the members to confirm pieces")
         before = peak_bytes(leader)
 
         def put(count: int) -> None:
@@ -73,7 +72,6 @@ def change_of_leader(sdb: str) -> None:
     with Cluster(sdb, (*FAST_TIMERS, "--no-auth", "--set", "query_timeout=10m")) as cluster:
         leader, successor, _ = cluster.roles()
         leader.sql("CREATE TABLE t(id INTEGER PRIMARY KEY, v)")
-        wait_for(lambda: leader.status()["interleaves"], "the members to confirm pieces")
         before = leader.status()["commit_index"]
         with ThreadPoolExecutor() as pool:
             large = pool.submit(leader.request, "POST", "/v1/sql", {"sql": INSERT}, timeout=300)
@@ -107,7 +105,6 @@ def redis_writes(sdb: str) -> None:
                 assert client.call("INCR", "k5-counter") == total
             return total
 
-        wait_for(lambda: leader.status()["interleaves"], "the members to confirm pieces")
         with ThreadPoolExecutor(3) as pool:
             large = pool.submit(write_large)
             totals = [pool.submit(count, database, large) for database in (0, 1)]

@@ -13,7 +13,7 @@ from cluster_harness import Node, RedisError, wait_for
 
 STALE = "?consistency=stale"
 PASSING_ERRORS = ("not committed", "outcome is unknown", "try again", "TRYAGAIN", "CLUSTERDOWN")
-# The trailing zeros are stored differently in keys since release 0.4.0.
+# The trailing zeros are in the keys of old releases, but not in new ones.
 TIME = "datetime(1767225600 + ?1, 'unixepoch') || '.500'"
 SCHEMA = """
 CREATE TABLE event(n INTEGER, at TIMESTAMP, done BOOLEAN) STRICT;

@@ -3,26 +3,19 @@
 import contextlib
 import os
 import signal
-import subprocess
 
 from operation_steps import Bank, expect, read_replica, run_scenario, send
-from upgrade_data import STALE, Load, call_redis
-from cluster_harness import Cluster, Node, RedisError, wait_for
+from upgrade_data import STALE, Load
+from cluster_harness import Cluster, Node, wait_for
 
 PREVIOUS = os.environ["SDB_PREVIOUS"]
-NEW_STATEMENT = "CREATE MATERIALIZED VIEW IF NOT EXISTS total AS SELECT count(*) FROM note"
-# Release 0.3.0 accepts these, and later releases store them in another form.
-OLD_STATEMENTS = ("CREATE TABLE days AS SELECT day FROM sale",
-                  "CREATE TABLE visit(at TIMESTAMP UNIQUE, until TIMESTAMP) STRICT",
-                  "CREATE INDEX visit_end ON visit(coalesce(until, at))",
-                  "CREATE INDEX visit_last ON visit(max(until, at))",
-                  "INSERT INTO visit(at) VALUES ('2026-01-01 10:00:00.500')")
-
-
-def previous_format() -> str:
-    """Each release has a format level of its own. Release 0.3.0 prints the version 0.2.0."""
-    version = subprocess.check_output([PREVIOUS, "--version"], text=True).split()[1]
-    return "0.3.0" if version == "0.2.0" else version
+PREVIOUS_FORMAT = "0.6.0"
+VIEW_STATEMENT = "CREATE MATERIALIZED VIEW IF NOT EXISTS total AS SELECT count(*) FROM note"
+STATEMENTS = ("CREATE TABLE days AS SELECT day FROM sale",
+              "CREATE TABLE visit(at TIMESTAMP UNIQUE, until TIMESTAMP) STRICT",
+              "CREATE INDEX visit_end ON visit(coalesce(until, at))",
+              "CREATE INDEX visit_last ON visit(max(until, at))",
+              "INSERT INTO visit(at) VALUES ('2026-01-01 10:00:00.500')")
 
 
 def replace_program(node: Node, program: str, load: Load) -> None:
@@ -39,19 +32,8 @@ def lead(cluster: Cluster, node: Node) -> None:
              200 and cluster.leader() is node, f"{node.name} to lead")
 
 
-def expect_refusal(node: Node, *readers: str) -> None:
-    reply = send([node], "POST", "/v1/sql", {"sql": NEW_STATEMENT})
-    assert reply.status == 400 and any(name in reply.json()["error"] for name in readers), reply
-    try:
-        call_redis(node, "HEXPIRE", "hash", 9999, "FIELDS", 1, call_redis(node, "HKEYS", "hash")[0])
-    except RedisError as error:
-        assert any(name in str(error) for name in readers), error
-    else:
-        raise AssertionError("a field got an expiry")
-
-
-def run_old_statements(nodes: list[Node], readers: list[Node]) -> None:
-    for statement in OLD_STATEMENTS:
+def run_statements(nodes: list[Node], readers: list[Node]) -> None:
+    for statement in STATEMENTS:
         expect(200, nodes, "POST", "/v1/sql", {"sql": statement})
     query = {"sql": "SELECT count(*) FROM visit WHERE at = '2026-01-01 10:00:00.500' AND "
                     "EXISTS (SELECT 1 FROM days)"}
@@ -60,8 +42,8 @@ def run_old_statements(nodes: list[Node], readers: list[Node]) -> None:
                  f"{node.name} to read the new tables")
 
 
-def use_new_format(nodes: list[Node], readers: list[Node]) -> None:
-    expect(200, nodes, "POST", "/v1/sql", {"sql": NEW_STATEMENT})
+def create_view(nodes: list[Node], readers: list[Node]) -> None:
+    expect(200, nodes, "POST", "/v1/sql", {"sql": VIEW_STATEMENT})
     for node in readers:
         wait_for(lambda: node.request("POST", f"/v1/sql{STALE}",
                                       {"sql": "SELECT * FROM total"}).status == 200,
@@ -69,13 +51,12 @@ def use_new_format(nodes: list[Node], readers: list[Node]) -> None:
 
 
 def report(load: Load, transfers: int) -> None:
-    print(f"from {previous_format()}: {len(load.acknowledged)} writes and {transfers} transfers "
+    print(f"from {PREVIOUS_FORMAT}: {len(load.acknowledged)} writes and {transfers} transfers "
           f"acknowledged, none lost, {len(load.failures)} failed, {load.retries} attempts repeated")
 
 
 def rolling(sdb: str) -> None:
     """The replica follows the member that is upgraded second, and is itself upgraded last."""
-    old = previous_format()
     with Cluster(PREVIOUS) as cluster, contextlib.ExitStack() as stack:
         first, second, third = members = cluster.nodes
         replica = stack.enter_context(read_replica(cluster, second, PREVIOUS))
@@ -85,52 +66,46 @@ def rolling(sdb: str) -> None:
             replace_program(first, sdb, load)
             lead(cluster, first)
             load.advance()
-            wait_for(lambda: first.status()["format"] == old, "the members' formats")
-            if old == "0.3.0":
-                expect_refusal(first, second.id, third.id)
-                run_old_statements([first], everyone)
+            wait_for(lambda: first.status()["format"] == PREVIOUS_FORMAT, "the members' formats")
             load.check(everyone)
             lead(cluster, third)
             load.advance()
             replace_program(second, sdb, load)
             lead(cluster, second)
             wait_for(lambda: [r["format"] for r in second.call("GET", "/v1/replica")["replicas"]] ==
-                     [old], "the replica's format")
-            if old != "0.3.0":
-                use_new_format([second], everyone)
-                run_old_statements([second], everyone)
+                     [PREVIOUS_FORMAT], "the replica's format")
+            create_view([second], everyone)
+            run_statements([second], everyone)
             load.advance()
             load.check(everyone)
             lead(cluster, third)
             replace_program(third, sdb, load)
             lead(cluster, first)
-            if old == "0.3.0":
-                wait_for(lambda: "replica" in first.status().get("format_limited_by", ""),
-                         "the replica to be the oldest reader")
-                expect_refusal(first, f"replica copy of member {second.id}")
             load.advance()
             load.check([replica])
             replace_program(replica, sdb, load)
-            wait_for(lambda: first.status()["format"] == "0.6.0", "the cluster's version to rise")
-            use_new_format(members, everyone)
+            wait_for(lambda: "format_limited_by" not in first.status(), "the version to rise")
+            create_view(members, everyone)
             load.advance()
             bank.advance()
         load.check(everyone)
         assert bank.audit(members) == set(bank.acknowledged)
         assert all(node.is_running() for node in everyone)
         report(load, len(bank.acknowledged))
-        if old == "0.3.0":
-            expect_late_join_to_fail(cluster)
 
 
-def expect_late_join_to_fail(cluster: Cluster) -> None:
-    late = cluster.new_node("--join", cluster.nodes[0].address)
-    late.start()
-    late.process.wait(60)
-    assert "use a newer sdb" in late.log(), late.log()
-    assert "which it cannot read" in cluster.leader().log()
-    assert len(cluster.leader().status()["members"]) == 3
-    expect(200, cluster.nodes[:3], "POST", "/v1/sql", {"sql": "CREATE TABLE late(a INT[]) STRICT"})
+def joins(sdb: str) -> None:
+    with Cluster(PREVIOUS, size=1) as cluster:
+        expect(200, cluster.nodes, "POST", "/v1/sql", {"sql": "CREATE TABLE t AS SELECT 7 AS n"})
+        cluster.sdb = sdb
+        new = cluster.add()
+        cluster.wait_until_healthy()
+        lead(cluster, new)
+        cluster.sdb = PREVIOUS
+        cluster.add()
+        cluster.wait_until_healthy()
+        assert all(node.sql("SELECT n FROM t") == [[7]] for node in cluster.nodes)
+        assert all(member["format"] for member in cluster.nodes[-1].status()["members"])
 
 
 STORED_RESULTS = """
@@ -169,8 +144,6 @@ def results(sdb: str) -> None:
         node.command[0] = sdb
         assert node.start(), node.log()
 
-    lacks_modifier = not subprocess.check_output(
-        [PREVIOUS, ":memory:", "SELECT date('2026-01-01', 'end of month')"]).strip()
     with Cluster(PREVIOUS) as cluster:
         new, old, other = cluster.nodes
         lead(cluster, old)
@@ -178,9 +151,6 @@ def results(sdb: str) -> None:
         write_and_check(old, 2)
         upgrade(new)
         write_and_check(new, 4)
-        if lacks_modifier:
-            reply = send([new], "POST", "/v1/sql", {"sql": insert("cpu", 30, "end of month")})
-            assert reply.status == 400 and "another result" in reply.json()["error"], reply
         reply = send([new], "POST", "/v1/sql", {"sql": insert("cpu", 4, "+2 days")})
         assert "UNIQUE" in reply.json()["error"], reply
         write_and_check(old, 6)
@@ -196,7 +166,6 @@ def results(sdb: str) -> None:
 
 def primary(sdb: str) -> None:
     """The primary is upgraded before its replica."""
-    old = previous_format()
     cluster = Cluster(PREVIOUS, ("--no-auth",))
     with cluster.without_waiting(), contextlib.ExitStack() as stack:
         source = cluster.new_node()
@@ -208,19 +177,18 @@ def primary(sdb: str) -> None:
             load.advance()
             replace_program(source, sdb, load)
             load.advance()
-            wait_for(lambda: source.call("GET", "/v1/replica")["format"] == old, "the format")
-            if old == "0.3.0":
-                expect_refusal(source, "replica copy")
-            else:
-                use_new_format([source], [replica])
-            run_old_statements([source], [replica])
+            wait_for(lambda: source.call("GET", "/v1/replica")["format"] == PREVIOUS_FORMAT,
+                     "the format")
+            create_view([source], [replica])
+            run_statements([source], [replica])
             load.check([source, replica])
             replace_program(replica, sdb, load)
-            wait_for(lambda: source.call("GET", "/v1/replica")["format"] == "0.6.0", "the upgrade")
-            use_new_format([source], [replica])
+            wait_for(lambda: "format_limited_by" not in source.call("GET", "/v1/replica"),
+                     "the upgrade")
+            create_view([source], [replica])
             load.advance()
         load.check([source, replica])
         report(load, 0)
 
 
-run_scenario(rolling, results, primary)
+run_scenario(rolling, joins, results, primary)

@@ -110,8 +110,6 @@ def check_follow():
     until(lambda: status(primary)["replicas"][0]["lag_commits"] == 0)
     assert "b.sdb" in sdb("replica", "status", primary.url)
     assert sdb("replica", "status", primary.url).count("format") == 2
-    old_status = sdb("replica", "status", primary.url, "--compatibility", "status_and_bench")
-    assert "b.sdb" in old_status and "format" not in old_status, old_status
     assert json.loads(sdb("replica", "status", replica.url, "--json"))["lag_commits"] == 0
 
     stop(replica, signal.SIGKILL)
