@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* scheduler_routes.c: /v1/jobs. Writes run in a write batch, and reads on a worker. */
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/net/url.h"
 #include "services/messaging/scheduler/sql/job_settings.h"
 #include "services/messaging/scheduler/sql/job_sql.h"
@@ -60,11 +59,9 @@ static sdb_status describe_server_settings(const sdb_server *server, struct aren
                                            const char **out_text)
 {
     const bool has_keys = sdb__setting_number(server, "sql.foreign_keys") != 0;
-    struct job_settings settings = {
+    const struct job_settings settings = {
         .pragmas = {.references = has_keys, .has_set_references = has_keys}};
 
-    for (unsigned i = 0; i < LEGACY_BEHAVIOR_COUNT; i++)
-        settings.pragmas.legacy |= (uint64_t)sdb__setting_is_legacy(server, i) << i;
     return sdb__job_settings_write(&settings, arena, out_text);
 }
 

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/text/text_writer.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -18,9 +17,9 @@
 #define KEYS_ON "foreign_keys"
 #define KEYS_OFF "no_foreign_keys"
 #define DIGITS "fp_digits="
-#define COMPATIBILITY "compatibility="
+#define COMPATIBILITY "compatibility=" /* only read, in records of release 0.6.0 */
 
-enum { NAME_BYTES = 256, COMPATIBILITY_BYTES = 2048 };
+enum { NAME_BYTES = 256 };
 
 #define AT(field) offsetof(struct job_settings, field)
 static const struct job_switch {
@@ -65,35 +64,23 @@ static bool is_setting_word(sdb_slice word, const char *expected)
     return word.size == strlen(expected) && memcmp(word.data, expected, word.size) == 0;
 }
 
+static bool has_setting_key(sdb_slice word, const char *key)
+{
+    return word.size >= strlen(key) && memcmp(word.data, key, strlen(key)) == 0;
+}
+
 /* Copies what follows `key` in the word. False: it has another key, or the value is too long. */
 static bool read_setting_value(sdb_slice word, const char *key, char *out, size_t capacity)
 {
     const size_t size = strlen(key);
 
-    if (word.size < size || word.size - size >= capacity || memcmp(word.data, key, size) != 0)
-        return false;
+    if (!has_setting_key(word, key) || word.size - size >= capacity) return false;
     memcpy(out, (const char *)word.data + size, word.size - size);
     out[word.size - size] = '\0';
     return true;
 }
 
 /* ---- writing ------------------------------------------------------------------------------ */
-
-static void write_compatibility(struct text_writer *out, uint64_t set)
-{
-    const char *release = sdb__legacy_set_name(set), *separator = " " COMPATIBILITY;
-
-    if (!set) return;
-    if (strcmp(release, "custom") != 0) {
-        sdb__write_format(out, "%s%s", separator, release);
-        return;
-    }
-    for (unsigned i = 0; i < LEGACY_BEHAVIOR_COUNT; i++) {
-        if (!legacy_has(set, i)) continue;
-        sdb__write_format(out, "%s%s", separator, sdb__legacy_name(i));
-        separator = ",";
-    }
-}
 
 static void write_job_settings(struct text_writer *out, const struct job_settings *settings)
 {
@@ -107,7 +94,6 @@ static void write_job_settings(struct text_writer *out, const struct job_setting
             sdb__write_format(out, " %s", job_features[i].word);
     if (settings->pragmas.real_digits)
         sdb__write_format(out, " " DIGITS "%d", settings->pragmas.real_digits);
-    write_compatibility(out, settings->pragmas.legacy);
 }
 
 static sdb_status finish_job_settings(struct text_writer *out, const char **out_text)
@@ -180,7 +166,7 @@ static bool read_digits(sdb_slice word, struct job_settings *settings)
 
 static bool read_setting_word(sdb_slice word, struct job_settings *settings)
 {
-    char value[COMPATIBILITY_BYTES];
+    char value[NAME_BYTES];
 
     if (is_setting_word(word, KEYS_ON) || is_setting_word(word, KEYS_OFF)) {
         const bool runner_insists =
@@ -200,8 +186,10 @@ static bool read_setting_word(sdb_slice word, struct job_settings *settings)
         settings->pragmas.disabled |= 1u << job_features[i].feature;
         return true;
     }
-    if (read_setting_value(word, COMPATIBILITY, value, sizeof value))
-        return sdb__legacy_parse("compatibility", value, &settings->pragmas.legacy) == SDB_OK;
+    if (has_setting_key(word, COMPATIBILITY)) {
+        settings->had_compatibility = true;
+        return true;
+    }
     return read_setting_value(word, FUNCTION, value, NAME_BYTES) ||
            read_setting_value(word, COLLATION, value, NAME_BYTES) ||
            read_setting_value(word, MODULE, value, NAME_BYTES) || read_digits(word, settings);

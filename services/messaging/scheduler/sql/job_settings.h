@@ -14,11 +14,12 @@
 struct job_settings {
     struct sql_pragmas pragmas;
     bool renames_alone;
+    bool had_compatibility; /* the text has that removed setting, which is ignored */
 };
 
 static inline struct job_settings job_settings_of(const sdb_sql *sql)
 {
-    return (struct job_settings){sql->pragmas, sql->renames_alone};
+    return (struct job_settings){.pragmas = sql->pragmas, .renames_alone = sql->renames_alone};
 }
 
 /* The text of the settings, in the arena. */

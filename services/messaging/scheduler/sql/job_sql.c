@@ -152,6 +152,9 @@ static sdb_status adopt_settings(struct sql_attempt *attempt)
 
     attempt->is_left = text && sdb__job_settings_read(text, &settings) != SDB_OK;
     if (attempt->is_left) return SDB_INVALID;
+    if (settings.had_compatibility)
+        sdb__warnings_collect(connection->warnings, "the job's setting compatibility has been "
+                              "removed, and is ignored; see the changelog (CHANGELOG.md)");
     sdb__job_settings_apply(connection->sql, &settings);
     return SDB_OK;
 }

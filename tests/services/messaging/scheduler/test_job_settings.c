@@ -140,13 +140,7 @@ static const struct {
      ""},
     {"PRAGMA legacy_alter_table = ON",
      "ALTER TABLE chain RENAME TO other; INSERT INTO log SELECT instr(sql, ''other'') > 0 "
-     "FROM sqlite_schema WHERE type = ''view''", "0", "1"},
-    {"PRAGMA compatibility = '0.3'",
-     "INSERT INTO log SELECT count(*) FROM json_each(''[1]'') WHERE value = CAST(1 AS TEXT)", "1",
-     "0"},
-    {"PRAGMA compatibility = 'json_each_affinity, tie_order'",
-     "INSERT INTO log SELECT count(*) FROM json_each(''[1]'') WHERE value = CAST(1 AS TEXT)", "1",
-     "0"}};
+     "FROM sqlite_schema WHERE type = ''view''", "0", "1"}};
 
 START_TEST(job_has_the_setting_of_its_scheduler)
 {
@@ -261,14 +255,45 @@ START_TEST(job_with_an_unknown_setting_waits)
 {
     OK(define_seven(seven, sql));
     (void)sdb_sql_feature(sql, SDB_FEATURE_QUOTED_STRINGS, 0);
-    ask("PRAGMA foreign_keys = ON; PRAGMA fp_digits = 17; PRAGMA compatibility = '0.3'");
+    ask("PRAGMA foreign_keys = ON; PRAGMA fp_digits = 17");
     schedule("SELECT seven(1)");
-    replace_settings("foreign_keys no_quoted_strings fp_digits=17 compatibility=0.3 function=seven",
-                     "writable_schema");
+    replace_settings("foreign_keys no_quoted_strings fp_digits=17 function=seven", "writable_schema");
     work(define_seven, "seven");
     ck_assert_str_eq(ask(STATE), "scheduled 0");
     ck_assert_str_eq(report, "j 0 waiting for another runner: this release does not know the "
                              "setting writable_schema");
+}
+END_TEST
+
+/* Release 0.6.0 stored these. With either, the number from json_each was equal to the text. */
+static const char *const removed_settings[] = {
+    "foreign_keys compatibility=0.4.0", "foreign_keys compatibility=json_each_affinity,tie_order"};
+
+START_TEST(job_with_a_removed_setting_runs_with_a_warning)
+{
+    ask("PRAGMA foreign_keys = ON");
+    schedule(CASCADE "; INSERT INTO log SELECT count(*) FROM json_each(''[1]'') "
+             "WHERE value = CAST(1 AS TEXT)");
+    replace_settings("foreign_keys", removed_settings[_i]);
+    work(NULL, NULL);
+    ck_assert_str_eq(ask(LOGGED), "0 0");
+    ck_assert_ptr_nonnull(strstr(report, "j 0 "));
+    ck_assert_ptr_nonnull(strstr(report, "compatibility has been removed, and is ignored"));
+    ck_assert_ptr_nonnull(strstr(ask("SELECT message FROM job_history('j')"), "changelog"));
+}
+END_TEST
+
+START_TEST(scheduling_again_drops_a_removed_setting)
+{
+    static const char when[] = "\"every\": \"1s\"";
+
+    ask("PRAGMA foreign_keys = ON");
+    schedule_as("j", when, "SELECT 1");
+    replace_settings("foreign_keys", removed_settings[0]);
+    schedule_as("j", when, "SELECT 1");
+    work(NULL, NULL);
+    ck_assert_str_eq(report, "");
+    ck_assert_str_eq(ask("SELECT message FROM job_history('j')"), "rows changed: 0");
 }
 END_TEST
 
@@ -394,6 +419,9 @@ int main(void)
     tcase_add_test(all, repeated_definition_updates_only_the_settings);
     tcase_add_test(all, settings_last_as_long_as_their_job);
     tcase_add_test(all, job_with_an_unknown_setting_waits);
+    tcase_add_loop_test(all, job_with_a_removed_setting_runs_with_a_warning, 0,
+                        sizeof removed_settings / sizeof *removed_settings);
+    tcase_add_test(all, scheduling_again_drops_a_removed_setting);
     tcase_add_test(all, settings_of_another_definition_are_ignored);
     tcase_add_test(all, settings_give_no_rights);
     tcase_add_loop_test(all, schema_is_untrusted_if_either_connection_says_so, 0, 2);
