@@ -7,8 +7,8 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/text/ascii_text.h"
+#include "engine/text/removed_settings.h"
 
 enum {
     DEFAULT_THROTTLE_MS = 120000,
@@ -104,7 +104,6 @@ static sdb_status choose_variants(const struct s3_profile *profile, struct s3_co
 {
     static const char dual_stack[] = "AWS_USE_DUALSTACK_ENDPOINT";
 
-    if (config->is_legacy) return SDB_OK;
     TRY(sdb__s3_choose_flag("AWS_USE_FIPS_ENDPOINT", profile->fips, &config->uses_fips));
     TRY(sdb__s3_choose_flag(dual_stack, profile->dual_stack, &config->sts_uses_dual_stack));
     TRY(sdb__s3_choose_flag(dual_stack, s3_first(profile->s3_dual_stack, profile->dual_stack),
@@ -240,25 +239,21 @@ static sdb_status refuse_ignored_settings(const struct s3_profile *profile)
 static sdb_status choose_rules(struct s3_config *config)
 {
     const char *order = s3_first(s3_variable("SDB_S3_CREDENTIAL_ORDER"), "sdb");
-    const char *release = s3_first(s3_variable("SDB_S3_COMPATIBILITY"), "0.4");
-    uint64_t behaviors;
+    const char *removed = s3_variable("SDB_S3_COMPATIBILITY");
 
+    if (removed && sdb__removed_setting_check("compatibility", removed) != SDB_OK)
+        return sdb__status_add(SDB_INVALID, "SDB_S3_COMPATIBILITY");
     config->follows_botocore = !strcmp(order, "botocore");
     if (!config->follows_botocore && strcmp(order, "sdb") != 0)
         return FAIL(SDB_INVALID, "SDB_S3_CREDENTIAL_ORDER must be sdb or botocore");
-    if (sdb__legacy_parse("SDB_S3_COMPATIBILITY", release, &behaviors) != SDB_OK)
-        return FAIL(SDB_INVALID, "SDB_S3_COMPATIBILITY must be 0.3 or 0.4, or another value of the "
-                    "option compatibility");
-    config->is_legacy = legacy_has(behaviors, LEGACY_S3_CREDENTIALS);
-    if (!config->is_legacy || !config->follows_botocore) return SDB_OK;
-    return FAIL(SDB_INVALID, "SDB_S3_COMPATIBILITY=0.3 excludes SDB_S3_CREDENTIAL_ORDER=botocore");
+    return SDB_OK;
 }
 
 static sdb_status choose_profile(struct arena *arena, const sdb_s3_options *options,
                                  struct s3_profile *profile, struct s3_config *config)
 {
     const char *name = s3_variable("AWS_PROFILE");
-    const char *older = config->is_legacy ? NULL : s3_variable("AWS_DEFAULT_PROFILE");
+    const char *older = s3_variable("AWS_DEFAULT_PROFILE");
 
     name = config->follows_botocore ? s3_first(older, name) : s3_first(name, older);
     name = s3_first(options->profile, name);

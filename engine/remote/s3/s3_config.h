@@ -54,7 +54,6 @@ struct s3_config {
     bool is_virtual_host, is_requester_pays;
     bool uses_fips, s3_uses_dual_stack, sts_uses_dual_stack, ignores_endpoint_urls;
     bool follows_botocore; /* SDB_S3_CREDENTIAL_ORDER */
-    bool is_legacy;        /* SDB_S3_COMPATIBILITY */
     bool is_amazon; /* no endpoint is set, so it follows from the region */
     struct s3_endpoint endpoint;
 };
@@ -100,7 +99,6 @@ struct s3_profile {
     bool is_found;
     bool has_shared_keys; /* `keys` are from the credentials file */
     bool follows_botocore;   /* in: SDB_S3_CREDENTIAL_ORDER */
-    bool is_legacy;          /* in: SDB_S3_COMPATIBILITY */
     bool has_stray_key;      /* a key ID precedes the first section of a file */
     bool lacks_home;         /* a file under ~/ was not read, because HOME is not set */
     const char *unexpanded_path; /* of a missing file, with $NAME or ~USER */

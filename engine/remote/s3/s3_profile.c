@@ -38,7 +38,7 @@ static bool spells_name(const char *word, const char *name)
     return !quote && !*name;
 }
 
-static bool names_section(char *section, const char *name, enum s3_section kind, bool unquotes)
+static bool names_section(char *section, const char *name, enum s3_section kind)
 {
     const char *word = kind == S3_SERVICES_SECTION ? "services" : "profile";
     const size_t size = strlen(word);
@@ -46,7 +46,7 @@ static bool names_section(char *section, const char *name, enum s3_section kind,
     if (kind == S3_CREDENTIALS_SECTION) return !strcmp(section, name);
     if (!strncmp(section, word, size) && ascii_is_space(section[size])) {
         section = trim(section + size);
-        return !strcmp(section, name) || (unquotes && spells_name(section, name));
+        return !strcmp(section, name) || spells_name(section, name);
     }
     return kind == S3_PROFILE_SECTION && !strcmp(section, name) && !strcmp(name, "default");
 }
@@ -110,10 +110,7 @@ static void set_value(struct s3_profile *profile, enum s3_section kind, const ch
     }
 }
 
-/*
- * A key ID, its secret and its token belong together, so they all come from one file. Release 0.3.0
- * took each from the last file that has it.
- */
+/* A key ID, its secret and its token belong together, so they all come from one file. */
 static void merge_section(struct s3_profile *profile, struct s3_profile *section,
                           struct s3_profile *defaults)
 {
@@ -125,9 +122,7 @@ static void merge_section(struct s3_profile *profile, struct s3_profile *section
         if (!*field) *field = *field_of(defaults, setting);
         if (*field) *field_of(profile, setting) = *field;
     }
-    if (profile->is_legacy) {
-        keys = profile->keys;
-    } else if (section->keys.id || (section->keys.secret && !keys.id)) {
+    if (section->keys.id || (section->keys.secret && !keys.id)) {
         keys = section->keys;
         keys.token = s3_first(keys.token, section->security_token);
     }
@@ -135,12 +130,6 @@ static void merge_section(struct s3_profile *profile, struct s3_profile *section
     if (!profile->follows_botocore) keys.secret = s3_first(keys.secret, profile->keys.secret);
     profile->keys = keys;
     profile->is_found = true;
-}
-
-/* Release 0.3.0 ignored a blank value, a line in [DEFAULT], and one above the first section. */
-static bool is_ignored(const struct s3_profile *profile, bool is_in_section, const char *value)
-{
-    return profile->is_legacy && (!is_in_section || !*value);
 }
 
 sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name, enum s3_section kind,
@@ -170,7 +159,7 @@ sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name, enum
         if (*line == '[') {
             line = profile->follows_botocore ? line + 1 : trim(line + 1);
             target = !strcmp(line, "DEFAULT") ? &defaults : NULL;
-            if (!names_section(line, name, kind, !profile->is_legacy)) continue;
+            if (!names_section(line, name, kind)) continue;
             if (profile->follows_botocore) section = (struct s3_profile){0};
             if (kind != S3_CREDENTIALS_SECTION) key_ids = 0;
             section.is_found = true;
@@ -181,8 +170,7 @@ sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name, enum
             key_ids++;
         if (key_ids > 1 && profile->follows_botocore)
             return FAIL(SDB_INVALID, "line %u gives the profile a second key ID", number);
-        if (target && !is_ignored(profile, target == &section, trim(mark + 1)))
-            set_value(target, kind, group, trim(line), trim(mark + 1));
+        if (target) set_value(target, kind, group, trim(line), trim(mark + 1));
         if (!group && !*trim(mark + 1)) {
             group = trim(line);
             group_indent = indent;
@@ -250,8 +238,7 @@ static sdb_status load_from_path(struct arena *arena, const char *path, const ch
         if (!path) return SDB_NOMEM;
     }
     status = sdb__s3_read_text(arena, path, &text, &size);
-    if (status == SDB_NOTFOUND && needs_shell && !profile->is_legacy)
-        profile->unexpanded_path = path;
+    if (status == SDB_NOTFOUND && needs_shell) profile->unexpanded_path = path;
     if (status == SDB_OK) status = sdb__s3_parse_profile(text, size, name, kind, profile);
     return status < 0 ? sdb__status_add(status, "cannot read %.200s", path) : SDB_OK;
 }
@@ -295,12 +282,10 @@ sdb_status sdb__s3_load_profile(struct arena *arena, const struct s3_config *con
     const char *name = config->source.profile, *configured_id;
 
     profile->follows_botocore = config->follows_botocore;
-    profile->is_legacy = config->is_legacy;
     TRY(load_section(arena, name, S3_PROFILE_SECTION, profile));
     configured_id = profile->keys.id;
     TRY(load_section(arena, name, S3_CREDENTIALS_SECTION, profile));
     profile->has_shared_keys = profile->keys.id != configured_id;
-    if (profile->is_legacy) profile->login = NULL;
     if (!profile->services) return SDB_OK;
     profile->is_found = false;
     TRY(load_section(arena, profile->services, S3_SERVICES_SECTION, profile));

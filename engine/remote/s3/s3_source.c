@@ -3,9 +3,8 @@
  * s3_source.c: selects where the keys come from. It sends no request.
  *
  * The first source that is configured is the only one: if it fails, a later one could act under
- * another identity. The order is botocore's, with the exceptions in docs/files/s3.md that keep
- * existing setups on their identity. SDB_S3_CREDENTIAL_ORDER=botocore removes those.
- * SDB_S3_COMPATIBILITY=0.3 passes over the sources that release 0.3.0 did not know.
+ * another identity. The order is botocore's, with the exceptions in docs/files/s3.md.
+ * SDB_S3_CREDENTIAL_ORDER=botocore removes those.
  */
 #include "engine/base/ascii.h"
 #include "engine/base/clock.h"
@@ -45,8 +44,7 @@ sdb_status sdb__s3_reread_keys(struct arena *arena, const struct s3_config *conf
     struct s3_profile profile = {0};
 
     TRY(sdb__s3_load_profile(arena, config, &profile));
-    if (!config->is_legacy &&
-        (profile.role_arn || (config->source.has_shared_keys && !profile.has_shared_keys)))
+    if (profile.role_arn || (config->source.has_shared_keys && !profile.has_shared_keys))
         return FAIL(SDB_INVALID, "the AWS profile no longer has the same source of keys");
     return sdb__s3_copy_keys(arena, &profile.keys, out_keys);
 }
@@ -136,10 +134,8 @@ static sdb_status use_instance(const struct s3_profile *profile, struct s3_sourc
     if (!is_v6 && ascii_casecmp(mode, "IPv4") != 0)
         return FAIL(SDB_INVALID, "%s_MODE must be IPv4 or IPv6", setting);
     source->kind = S3_SOURCE_INSTANCE;
-    source->requires_imdsv2 = profile->is_legacy;
-    if (!profile->is_legacy)
-        TRY(sdb__s3_choose_flag("AWS_EC2_METADATA_V1_DISABLED", profile->requires_imdsv2,
-                                &source->requires_imdsv2));
+    TRY(sdb__s3_choose_flag("AWS_EC2_METADATA_V1_DISABLED", profile->requires_imdsv2,
+                            &source->requires_imdsv2));
     TRY(sdb__s3_choose_number("AWS_METADATA_SERVICE_TIMEOUT", 0,
                               s3_first(s3_variable("AWS_METADATA_SERVICE_TIMEOUT"), "1"), 3600,
                               &source->timeout_ms));
@@ -154,7 +150,7 @@ static sdb_status use_platform(struct arena *arena, const struct s3_profile *pro
     const char *relative = s3_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
     const char *full = s3_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI");
 
-    if (!profile->is_legacy) TRY(sdb__s3_refuse_legacy_files(arena));
+    TRY(sdb__s3_refuse_legacy_files(arena));
     if (relative || full) return use_container(arena, relative, full, source);
     return use_instance(profile, source);
 }
@@ -218,7 +214,7 @@ sdb_status sdb__s3_choose_source(struct arena *arena, const sdb_s3_options *opti
                            s3_first(options->secret_access_key, NULL),
                            s3_first(options->session_token, NULL), 0};
     const char *anonymous = s3_variable("SDB_S3_ANONYMOUS");
-    const char *older_token = config->is_legacy ? NULL : s3_variable("AWS_SECURITY_TOKEN");
+    const char *older_token = s3_variable("AWS_SECURITY_TOKEN");
     const bool names_profile = s3_first(options->profile, NULL) != NULL;
 
     config->source.timeout_ms = config->timeout_ms;

@@ -198,8 +198,8 @@ def instance() -> None:
     has(run(using(closed.url), PUT)[0], 'INVALID', 'no credentials', 'unreachable')
 
 
-def release_0_3() -> None:
-    """Each setup signs as the first identity by default, and as the second with the setting."""
+def setups() -> None:
+    """Each setup signs as the given identity, or fails with the given text."""
     store, agent = Store(), Service(lambda r: (200, json.dumps(keys('container')), {}))
     base = without_keys(store, AWS_CONTAINER_CREDENTIALS_FULL_URI=agent.url + '/keys',
                         BOTO_CONFIG='boto')
@@ -214,31 +214,31 @@ def release_0_3() -> None:
             return result
         return f"<{key_id(store.log[0][3])} {store.log[0][3]['x-amz-security-token']}>"
 
-    usual, role = '[default]\n' + pair('usual'), f'<container {TOKEN}>'
-    for setup, current, earlier in (
-        (dict(shared=usual + '[b]\n' + pair('b'), AWS_DEFAULT_PROFILE='b'),
-         '<b None>', '<usual None>'),
-        (dict(config='[profile "default"]\n' + pair('quoted')), '<quoted None>', role),
-        (dict(shared='[DEFAULT]\n' + pair('all') + '[default]\n'), '<all None>', role),
-        (dict(shared=usual + 'aws_security_token=t'), '<usual t>', '<usual None>'),
+    usual = '[default]\n' + pair('usual')
+    for setup, expected in (
+        (dict(shared=usual + '[b]\n' + pair('b'), AWS_DEFAULT_PROFILE='b'), '<b None>'),
+        (dict(config='[profile "default"]\n' + pair('quoted')), '<quoted None>'),
+        (dict(shared='[DEFAULT]\n' + pair('all') + '[default]\n'), '<all None>'),
+        (dict(shared=usual + 'aws_security_token=t'), '<usual t>'),
         (dict(AWS_ACCESS_KEY_ID='a', AWS_SECRET_ACCESS_KEY=SECRET, AWS_SECURITY_TOKEN='t'),
-         '<a t>', '<a None>'),
-        (dict(shared=usual, config='[default]\naws_session_token=t'), '<usual None>', '<usual t>'),
-        (dict(config='[default]\nlogin_session=x'), 'login_session', role),
-        (dict(AWS_CREDENTIAL_FILE='ec2'), 'AWS_CREDENTIAL_FILE', role),
-        (dict(boto='[Credentials]\n' + pair('boto')), 'not supported', role),
-        (dict(shared=pair('stray')), 'before its first section', role),
-        (dict(shared='[default]\naws_access_key_id='), 'is missing', role),
-        (dict(shared=usual, AWS_CONFIG_FILE='$HOME/none'), '$NAME', '<usual None>'),
-        (dict(shared=usual, AWS_USE_FIPS_ENDPOINT='yes'), 'true or false', '<usual None>'),
-        (dict(shared=usual, SDB_S3_CREDENTIAL_ORDER='botocore'), '<usual None>', 'excludes'),
+         '<a t>'),
+        (dict(shared=usual, config='[default]\naws_session_token=t'), '<usual None>'),
+        (dict(config='[default]\nlogin_session=x'), 'login_session'),
+        (dict(AWS_CREDENTIAL_FILE='ec2'), 'AWS_CREDENTIAL_FILE'),
+        (dict(boto='[Credentials]\n' + pair('boto')), 'not supported'),
+        (dict(shared=pair('stray')), 'before its first section'),
+        (dict(shared='[default]\naws_access_key_id='), 'is missing'),
+        (dict(shared=usual, AWS_CONFIG_FILE='$HOME/none'), '$NAME'),
+        (dict(shared=usual, AWS_USE_FIPS_ENDPOINT='yes'), 'true or false'),
+        (dict(shared=usual, SDB_S3_CREDENTIAL_ORDER='botocore'), '<usual None>'),
     ):
         for path, name in ('.aws/credentials', 'shared'), ('.aws/config', 'config'), ('boto',) * 2:
             write(path, setup.get(name, ''))
         env = {**base, **{name: value for name, value in setup.items() if name.isupper()}}
-        has(signer(env), current)
-        has(signer({**env, 'SDB_S3_COMPATIBILITY': '0.3'}), earlier)
-    has(signer({**base, 'SDB_S3_COMPATIBILITY': '0.2'}), 'INVALID', '0.3 or 0.4')
+        has(signer(env), expected)
+    has(signer({**base, 'SDB_S3_COMPATIBILITY': '0.4'}), '<usual None>')
+    has(signer({**base, 'SDB_S3_COMPATIBILITY': '0.3'}), 'INVALID', 'SDB_S3_COMPATIBILITY',
+        'changelog')
 
 
 if __name__ == '__main__':

@@ -58,7 +58,7 @@ credentials "credential_process is run, and run again before its keys expire" pr
 credentials "a web identity token is exchanged at STS" web_identity
 credentials "a container's agent gives keys" container
 credentials "an instance gives keys through IMDSv2, unless that is disabled" instance
-credentials "SDB_S3_COMPATIBILITY=0.3 keeps the identity of that release" release_0_3
+credentials "each setup has its identity, and SDB_S3_COMPATIBILITY is refused" setups
 if /usr/bin/python3 -c 'import botocore' 2>/dev/null; then
     for check in identities metadata_versions hosts; do
         python_check "the client agrees with botocore: $check" \
