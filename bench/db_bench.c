@@ -29,7 +29,7 @@ void bench_db_bench_head(const bench_config *config, bool compresses_values)
            data->key_size, data->value_size, stored, data->count,
            (double)(data->count * (data->key_size + data->value_size)) / 1048576,
            codecs[config->codec]);
-    if (!config->is_legacy) printf("Date:       %s\nSeed:       %" PRIu64 "\n", date, config->seed);
+    printf("Date:       %s\nSeed:       %" PRIu64 "\n", date, config->seed);
     printf("------------------------------------------------\n");
 }
 
@@ -74,7 +74,6 @@ static bool count_entries(const bench_config *config, const bench_workload *work
 {
     *out = result->operations - result->absent + result->by_op[BENCH_OP_UPDATE].count;
     if (workload->kind == BENCH_KIND_TRANSACTION) *out *= config->transaction_sets;
-    if (config->is_legacy && (seeks(workload) || workload->kind == BENCH_KIND_MIX)) return false;
     if (seeks(workload)) {
         *out = result->steps;
         return config->nexts > 0;
@@ -113,10 +112,7 @@ void bench_db_bench_result(const bench_config *config, const bench_result *resul
         printf(" ( transactions:%" PRIu64 " aborts:%" PRIu64 ")", result->operations,
                result->aborts);
     printf("\n");
-    if (with_histogram && config->is_legacy)
-        print_histogram(&result->latency, workload->kind == BENCH_KIND_WRITE ? "write" : "read");
-    else if (with_histogram)
-        print_histograms(workload, result);
+    if (with_histogram) print_histograms(workload, result);
 }
 
 static double total_of(const bench_stage *stage, const char *name)

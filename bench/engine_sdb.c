@@ -16,14 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A driver must also start on the shared library of release 0.5.0 (--previous). */
-#if defined(__ELF__) && defined(LINKS_SHARED_SDB)
-#pragma weak sdb_get_many
-#define HAS_GET_MANY (sdb_get_many != NULL)
-#else
-#define HAS_GET_MANY true
-#endif
-
 enum { PATH_SIZE = 4096, MAP_FACTOR = 8 };
 
 struct bench_db {
@@ -421,7 +413,6 @@ static bench_answer get_many(bench_session *session, const bench_bytes *keys, si
 {
     sdb_status status;
 
-    if (!HAS_GET_MANY) return bench_fail("this libsdb has no sdb_get_many");
     if (count > session->many_capacity) {
         free(session->slices);
         free(session->statuses);

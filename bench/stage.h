@@ -60,7 +60,6 @@ typedef struct bench_config {
     bool reverse;       /* the steps after a seek go backward */
     bool existing_keys; /* gets and seeks draw only keys that exist */
     bool reopens;       /* the engine's cache is emptied after a verification */
-    bool is_legacy;     /* the behavior status_and_bench of docs/upgrading.md */
     const bench_host *host; /* or NULL */
     bool disable_wal, mmap_read, equal_memory;
     bool has_writes; /* some workload writes */

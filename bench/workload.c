@@ -229,10 +229,6 @@ bool bench_workload_needs_fill(const bench_stage *stage, const bench_workload *w
 
     if (workload->fresh || workload->kind == BENCH_KIND_TRANSACTION) return false;
     if (stage->db == NULL) return true;
-    if (stage->config->is_legacy && !stage->config->use_existing &&
-        workload->kind != BENCH_KIND_WRITE && workload->kind != BENCH_KIND_GET &&
-        workload->kind != BENCH_KIND_COMPACT)
-        return !bench_content_is_full(content);
     if (stage->config->in_place || workload->kind == BENCH_KIND_COMPACT ||
         content->count[0] < content->total)
         return false;

@@ -156,12 +156,11 @@ const struct tool_feature tool_feature_kv = {
 static const struct command transfer_subcommands[] = {
     {"import", "FILE [KEYSPACE] SOURCE",
      "Import CSV, JSON, xlsx or Parquet into a table; or a dump or an SQLite file",
-     import_details, ACCEPT_IMPORT | ACCEPT_OPENING | ACCEPT_CLIENT | ACCEPT(COMPATIBILITY), 1, 3,
+     import_details, ACCEPT_IMPORT | ACCEPT_OPENING | ACCEPT_CLIENT, 1, 3,
      cmd_import_any},
     {"export", "FILE [KEYSPACE] TARGET",
      "Export a table, a query, a keyspace or the whole database",
-     export_details, ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT_CLIENT |
-     ACCEPT(COMPATIBILITY), 2, 3, cmd_export_any},
+     export_details, ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT_CLIENT, 2, 3, cmd_export_any},
     {"encrypt", "FILE",
      "Encrypt a database",
      ENCRYPT_DETAILS, ACCEPT(JSON) | ACCEPT_FILE, 1, 1, cmd_encrypt},
@@ -219,7 +218,7 @@ static const struct command recovery_subcommands[] = {
     {"restore", "BACKUP FILE",
      "Verify a backup, copy it to FILE, and verify the copy",
      restore_details, ACCEPT(FORCE) | ACCEPT(ARCHIVE) | ACCEPT(LOG) | ACCEPT(UNTIL) | ACCEPT(JSON) |
-     ACCEPT(HISTORY) | ACCEPT(PARTIAL) | ACCEPT(COMPATIBILITY) | ACCEPT_FILE, 2, 2, cmd_restore},
+     ACCEPT(HISTORY) | ACCEPT(PARTIAL) | ACCEPT_FILE, 2, 2, cmd_restore},
     {"recover", "FILE NEW",
      "Copy all that is readable in a damaged database to a new file",
      RECOVER_DETAILS, ACCEPT(JSON) | ACCEPT(CACHE) | ACCEPT_FILE, 2, 2, cmd_recover},
@@ -262,7 +261,7 @@ static const struct command maintenance_subcommands[] = {
      ACCEPT(JSON) | ACCEPT(CACHE) | ACCEPT_FILE, 1, 1, cmd_check},
     {"stat", "FILE [KEYSPACE]",
      "Print statistics for the database or one keyspace",
-     NULL, ACCEPT(JSON) | ACCEPT_READING | ACCEPT(COMPATIBILITY), 1, 2, cmd_stat},
+     NULL, ACCEPT(JSON) | ACCEPT_READING, 1, 2, cmd_stat},
     {"kinds", "[FILE [KIND]]",
      "List a database's tables, keyspaces, queues and other data by kind",
      "Without FILE, lists all kinds of data, and which ways of copying hold them.\n"
@@ -297,8 +296,7 @@ static const struct command about_subcommands[] = {
      0, 0, 1, cmd_demo},
     {"bench", "[DIR]",
      "Benchmark a temporary database (about 20 seconds)",
-     bench_details, ACCEPT(NUM) | ACCEPT(VALUE_SIZE) | ACCEPT(CACHE) | ACCEPT(JSON) |
-     ACCEPT(COMPATIBILITY), 0, 1, cmd_bench},
+     bench_details, ACCEPT(NUM) | ACCEPT(VALUE_SIZE) | ACCEPT(CACHE) | ACCEPT(JSON), 0, 1, cmd_bench},
     {"version", "", "Print the version", NULL, ACCEPT(JSON), 0, 0, cmd_version},
     {"help", "[COMMAND]", "List the commands, or describe one", NULL, 0, 0, 2, cmd_help},
     {0},

@@ -14,7 +14,6 @@
 #include <locale.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "tools/commands/about.h"
@@ -40,8 +39,7 @@ static const struct command shell_command = {"",
                                              "Open a database in the SQL shell",
                                              shell_details,
                                              ACCEPT_OPENING | ACCEPT(TIME_LIMIT) | ACCEPT(FORCE) |
-                                                 ACCEPT_CLIENT | ACCEPT(FENCE) | ACCEPT(VERSION) |
-                                                 ACCEPT(COMPATIBILITY),
+                                                 ACCEPT_CLIENT | ACCEPT(FENCE) | ACCEPT(VERSION),
                                              1,
                                              -1,
                                              NULL};
@@ -85,22 +83,6 @@ static bool is_group(const char *name)
     const char *names[MAX_COMMANDS];
 
     return words_of(name, names) > 0;
-}
-
-/*
- * In older releases these words were not commands, and `sdb NAME` opened a database of that name.
- * It still does if ./NAME is a regular file that is not executable.
- */
-static bool names_database(const char *name)
-{
-    static const char *const later[] = {"demo",    "convert", "kinds", "recover",
-                                        "encrypt", "decrypt", "rekey"};
-    bool is_later = features_own_command(name);
-    struct stat file;
-
-    for (size_t i = 0; i < sizeof later / sizeof *later; i++)
-        is_later |= strcmp(name, later[i]) == 0;
-    return is_later && stat(name, &file) == 0 && S_ISREG(file.st_mode) && !(file.st_mode & S_IXUSR);
 }
 
 /* Fails if `name` begins the commands of a feature that this build lacks. */
@@ -255,7 +237,6 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
         done = cmd_version(tool, &args);
     } else if (!done) {
         done = args_opening(tool, &args);
-        if (!done) done = args_compatibility(tool, &shell_command, &args);
         if (!done) done = args_backend(tool, &args);
         if (!done) done = keys_take(tool, &args);
         if (!done) done = lifetime_duration(tool, &args, OPTION_TIME_LIMIT, &tool->statement_ms);
@@ -285,7 +266,7 @@ static int run(struct tool *tool, struct word *words, size_t count)
     size_t used = 0;
     int done;
 
-    if (!count || names_database(words[0].text)) return run_shell(tool, words, count);
+    if (!count) return run_shell(tool, words, count);
     command = find_command(words, count, &used);
     if (!command && require_command(tool, words[0].text)) return STATUS_FAILED;
     if (!command && is_group(words[0].text)) {
@@ -304,8 +285,7 @@ static int run(struct tool *tool, struct word *words, size_t count)
         args_help(command, "sdb ", stdout);
         return STATUS_DONE;
     }
-    done = args_compatibility(tool, command, &args);
-    if (!done) done = args_backend(tool, &args);
+    done = args_backend(tool, &args);
     if (!done) done = keys_take(tool, &args);
     return done ? done : command->run(tool, &args);
 }

@@ -36,9 +36,6 @@ static const char standard_workloads[] =
     "fillseq,fillrandom,overwrite,readrandom,readmissing,readseq,readreverse,seekrandom,"
     "readwhilewriting,deleterandom,fillsync";
 
-/* Release 0.4.0 took any value for these flags, so an invalid one is a note and not an error. */
-static const char lenient_flags[] = "benchmark_*_rate_limit sine_* keyrange_* mmap_read";
-
 bool bench_name_matches(const char *patterns, const char *name)
 {
     while (patterns && *patterns) {
@@ -414,11 +411,6 @@ static bench_answer take_flag(bench_flags *flags, const char *const **cursor)
         if (flag->take(flags, flag, value ? value : "1") == BENCH_OK) return BENCH_OK;
         problem = bench_errmsg();
     }
-    if (bench_name_matches(lenient_flags, name)) {
-        (void)snprintf(flags->given[flags->given_count - 1].problem, sizeof flags->given->problem,
-                       "%s", problem);
-        return BENCH_OK;
-    }
     (void)snprintf(reason, sizeof reason, "%s", problem);
     return bench_fail("--%s %s", name, reason);
 }
@@ -455,15 +447,13 @@ static bench_answer complete(bench_flags *flags)
     if (config->equal_memory && config->write_buffer_bytes > config->cache_bytes / 4)
         return bench_fail("with --equal_memory, --write_buffer_size must be at most a quarter of "
                           "--cache_size");
-    config->is_legacy = flags->program->is_legacy;
-    if (!bench_flags_given(flags, "seed")) config->seed = config->is_legacy ? 1 : bench_new_seed();
+    if (!bench_flags_given(flags, "seed")) config->seed = bench_new_seed();
     config->generator.seed = config->seed;
     /* db_bench does not verify, so it starts a workload without the pages that this reads. */
     config->reopens = !flags->program->compares;
     config->is_paced = config->write_rate || config->read_rate || config->sine.paces_writes ||
                        config->sine.paces_mix;
-    if (!config->is_legacy)
-        config->updates = config->writes > config->reads ? config->writes : config->reads;
+    config->updates = config->writes > config->reads ? config->writes : config->reads;
     if (flags->workload_count == 0 &&
         take_list(flags, find_flag("benchmarks"), standard_workloads) != BENCH_OK)
         return BENCH_FAILED;

@@ -19,7 +19,6 @@ typedef struct bench_flags {
     /* The flags on the command line, without those that ask for the default with -1. */
     struct {
         char name[BENCH_FLAG_NAME_SIZE];
-        char problem[48]; /* why its value is ignored, or "" */
         bool lacks_counterpart, is_unknown;
     } given[BENCH_FLAGS_MAX];
     size_t given_count;

@@ -103,7 +103,7 @@ static bench_answer print_counters(struct run *run, bench_stage *stage, bool as_
     if (bench_stage_count_begin(stage) != BENCH_OK || bench_stage_count_end(stage) != BENCH_OK)
         return BENCH_FAILED;
     bench_report_counters(&run->report, stage, as_table);
-    if (as_table && !run->flags.json && !run->config.is_legacy) bench_db_bench_totals(stage);
+    if (as_table && !run->flags.json) bench_db_bench_totals(stage);
     return BENCH_OK;
 }
 
@@ -130,7 +130,7 @@ static bench_answer prepare_data(struct run *run, bench_stage *stage, const benc
                        stage->content.count[0], data->count);
         return BENCH_OK;
     }
-    if (!stage->db || run->config.is_legacy)
+    if (!stage->db)
         bench_note(run->notes, "a new database is filled before %s, outside the measured time: "
                                "%" PRIu64 " keys, %.1f MiB", work->name, data->count,
                    (double)data->count * (double)(data->key_size + data->value_size) / 1048576);
@@ -254,7 +254,7 @@ static void run_engines(struct run *run)
     if (has_fields)
         bench_report_head(&run->report, &flags->config, flags->engines, flags->engine_count);
     for (run->number = 1; run->number <= flags->repeat; run->number++) {
-        if (run->number > 1 && !bench_flags_given(flags, "seed") && !flags->config.is_legacy) {
+        if (run->number > 1 && !bench_flags_given(flags, "seed")) {
             run->flags.config.generator.seed = ++run->flags.config.seed;
             memset(run->report.sums, 0, sizeof run->report.sums);
         }

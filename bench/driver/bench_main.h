@@ -16,7 +16,6 @@ typedef struct bench_program {
     /* Runs --disk; NULL if the program lacks it. */
     bool (*measure_disk)(const bench_config *config, uint64_t block_size,
                          const bench_report *report);
-    bool is_legacy; /* as in bench_config */
 } bench_program;
 
 /* NULL ends `arguments`. Returns the exit status: 0, 1 for a failure, 2 for a usage error. */

@@ -116,17 +116,7 @@ static void note_ignored(FILE *notes, const bench_flags *flags)
 
 void bench_note_differences(FILE *notes, const bench_flags *flags)
 {
-    bool has_ignored = false;
-
-    for (size_t i = 0; i < flags->given_count; i++) {
-        if (!has_ignored && is_ignored(flags, i)) {
-            note_ignored(notes, flags);
-            has_ignored = true;
-        } else if (*flags->given[i].problem) {
-            bench_note(notes, "--%s has no effect: it %s", flags->given[i].name,
-                       flags->given[i].problem);
-        }
-    }
+    note_ignored(notes, flags);
     if (flags->config.seed == 0)
         bench_note(notes, "--seed=0 repeats its keys, unlike in db_bench; omit it for new ones");
     for (size_t i = 0; i < flags->engine_count; i++) note_engine(notes, flags, flags->engines[i]);

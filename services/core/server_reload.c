@@ -10,7 +10,6 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/net/tls_certificate.h"
 #include "services/core/reload.h"
 #include "services/core/server_parts.h"
@@ -162,12 +161,7 @@ static sdb_status renew_watched_tls(sdb_server *server, const sdb_server_config 
     TRY(load_watched_tls(server, config, watched));
     status = check_renewal(watched);
     if (status == SDB_OK) return SDB_OK;
-    if (!sdb__setting_is_legacy(server, LEGACY_UNCHECKED_CERTIFICATES))
-        return sdb__status_add(status, "%s", watched->settings->certificate);
-    SERVER_LOG(server, LEVEL_WARN, "a new certificate may be refused",
-               LOG_TEXT("setting", watched->settings->certificate),
-               LOG_TEXT("problem", sdb_errmsg()));
-    return SDB_OK;
+    return sdb__status_add(status, "%s", watched->settings->certificate);
 }
 
 void sdb__server_tls_metrics(const sdb_server *server, struct text_writer *out)

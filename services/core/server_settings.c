@@ -9,9 +9,9 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "engine/net/loop_threads.h"
 #include "engine/text/duration.h"
+#include "engine/text/removed_settings.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
@@ -41,8 +41,6 @@ static const struct setting core_settings[] = {
      "Origins, separated by commas, whose web pages may call the server", 0, 0, NULL},
     {"durability", SETTING_CHOICE, "always",
      "Sync before each reply to a write, or once a second", 0, 0, "always|everysec"},
-    {"compatibility", SETTING_BEHAVIORS, "0.4",
-     "Behaviors of earlier releases to keep: 0.3, 0.4.0, or a list of names", 0, 0, NULL},
     {"event_loop", SETTING_CHOICE, "epoll", /* a ring would interrupt the program's thread */
      "Back end of the event loop", 0, 0, "auto|io_uring|epoll"},
     {"io_threads", SETTING_COUNT, "0",
@@ -196,7 +194,6 @@ static sdb_status parse_value(const struct setting *setting, const char *text, u
         if (parse_choice(text, setting->choices, out_number)) return SDB_OK;
         return FAIL(SDB_INVALID, "%s must be one of %s, got '%.80s'", setting->name,
                     setting->choices, text);
-    case SETTING_BEHAVIORS: return sdb__legacy_parse(setting->name, text, out_number);
     case SETTING_COUNT: return parse_number(setting, text, "a whole number", out_number);
     case SETTING_BYTES:
         return parse_number(setting, text, "a size such as 4096, 64K or 16MiB", out_number);
@@ -296,10 +293,11 @@ sdb_status sdb_server_config_set(sdb_server_config *config, const char *name, co
     if (!config || !name || !value)
         return FAIL(SDB_INVALID, "sdb_server_config_set: an argument is NULL");
     entry = &config->entries[find_setting(config, name)];
-    if (entry == &config->entries[config->count])
-        return FAIL(SDB_INVALID, "unknown setting '%.80s'; sdb serve --show-config lists them",
-                    name);
-    return set_config_entry(config, entry, value);
+    if (entry < &config->entries[config->count]) return set_config_entry(config, entry, value);
+    /* A config file may still give a removed setting the value that has become the only one. */
+    if (sdb__removed_setting_check(name, NULL) != SDB_OK)
+        return sdb__removed_setting_check(name, value);
+    return FAIL(SDB_INVALID, "unknown setting '%.80s'; sdb serve --show-config lists them", name);
 }
 
 static const char *text_of(const struct config_entry *entry)
@@ -395,11 +393,6 @@ const char *sdb__setting_text(const sdb_server *server, const char *name)
 uint64_t sdb__setting_number(const sdb_server *server, const char *name)
 {
     return number_of(declared_entry(server->parts->config, name));
-}
-
-bool sdb__setting_is_legacy(const sdb_server *server, unsigned behavior)
-{
-    return legacy_has(sdb__setting_number(server, "compatibility"), behavior);
 }
 
 /* ---- the config file ---------------------------------------------------------------------- */

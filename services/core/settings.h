@@ -11,8 +11,7 @@ enum setting_type {
     SETTING_COUNT,
     SETTING_BYTES,    /* with an optional unit, such as 64K or 16MiB */
     SETTING_DURATION, /* with a unit: ms, s, m, h or d; as a number, milliseconds */
-    SETTING_CHOICE,   /* one of `choices`; as a number, its position */
-    SETTING_BEHAVIORS /* as a number, a set of engine/legacy/behaviors.h */
+    SETTING_CHOICE    /* one of `choices`; as a number, its position */
 };
 
 struct setting {
@@ -30,8 +29,6 @@ struct setting {
  */
 const char *sdb__setting_text(const sdb_server *server, const char *name);
 uint64_t sdb__setting_number(const sdb_server *server, const char *name);
-/* Whether the setting `compatibility` includes an `enum legacy_behavior`. */
-bool sdb__setting_is_legacy(const sdb_server *server, unsigned behavior);
 
 /* Creates a config with the settings of the core and of `services`, which ends with NULL. */
 sdb_status sdb__config_new(const sdb_allocator *allocator, const struct service *const *services,

@@ -29,11 +29,11 @@
 /* These only report. Their argument names a table or an index, or limits the rows. */
 static const char listing_pragmas[] =
     "collation_list, compile_options, foreign_key_check, foreign_key_list, function_list, "
-    "index_info, index_list, index_xinfo, integrity_check, legacy_behaviors, module_list, "
+    "index_info, index_list, index_xinfo, integrity_check, module_list, "
     "pragma_list, quick_check, table_engine, table_info, table_list, table_xinfo";
 /* These may be read but not set. */
 static const char readable_pragmas[] =
-    "auto_vacuum, compatibility, encoding, foreign_keys, freelist_count, journal_mode, "
+    "auto_vacuum, encoding, foreign_keys, freelist_count, journal_mode, "
     "page_count, page_size, schema_version";
 /* Setting these is a write like any other. */
 static const char stored_pragmas[] = "application_id, defer_foreign_keys, user_version";
@@ -230,7 +230,6 @@ static sdb_status set_up(sdb_server *server, struct sql_connection *connection)
     sdb_sql_options sql_options = SDB_SQL_OPTIONS_INIT;
 
     sql_options.memory_bytes = sdb__setting_number(server, "sql.memory");
-    sql_options.compatibility = sdb__setting_text(server, "compatibility");
     sdb__cache_keep_default(server->db); /* one client must not slow the others down */
     TRY(sdb_sql_open(server->db, &sql_options, &connection->sql));
     connection->server = server;

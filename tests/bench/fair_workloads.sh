@@ -62,10 +62,13 @@ like "$err" '*filled before readseq*2097152 keys, 2048.0 MiB*unknown sdb cache p
 bench --benchmarks=fillrandom,ycsbd,mixed --writes=50
 unlike "$err" '*of ycsbd did not find*' "ycsbd reads keys that exist"
 like "$status:$out$err" '0:*mixed * 500 operations*of mixed did not find*' "a mix reports misses"
-bench --benchmarks=mixgraph --benchmark_write_rate_limit=-1 --sine_a --sine_x=1 --sine_d=2e9 \
-    --sine_mix_rate --keyrange_num=0 --keyrange_num=501 --keyrange_dist_a=1
-like "$status:$err" '0:*limit has no*sine_a has no*sine_x has no*num has no*flags have no effect*' \
-    "values that release 0.4.0 accepted get a note"
+for flag in --benchmark_write_rate_limit=-1 --sine_a --keyrange_num=0; do
+    bench --benchmarks=mixgraph $flag
+    like "$status:$err" "2:*${flag%=*} *" "$flag is a usage error"
+done
+bench --benchmarks=mixgraph --sine_x=1 --sine_d=2e9 --sine_mix_rate --keyrange_num=501 \
+    --keyrange_dist_a=1
+like "$status:$err" '0:*sine_x has no effect*' "an unknown flag of a sine wave gets a note"
 bench --benchmarks=fillseq,deleteseq,$reads --report=empty.html
 like "$status:$out" '0:*readseq * 0 ops/sec * 0 operations*' "an empty database has no rate"
 is "$(grep -cwE 'nan|inf' empty.html)" 0 "and a finite report"
@@ -100,14 +103,4 @@ is "$(printf '%s\n' "$out" | sed -n 's/^Microseconds per//p' | xargs)" \
     "read: seek: update: merge: write: read: write: delete: op:" "a histogram for each operation"
 like "$out" '*per read:?Count: 5 *' "multireadrandom times whole batches"
 
-is "$(distinct_checksums --benchmarks=readmissing --repeat=2 --compatibility=0.4.0)" 1 \
-    "with status_and_bench, the seed is fixed"
-bench --compatibility status_and_bench --histogram --writes=50 --seek_nexts=2 \
-    --benchmarks=fillseq,seekrandom,updaterandom,deleteseq
-like "$out" '*NoCompression?---*500 operations; (500 of 500 found)*update*500 operations;?M*' \
-    "a partial fill is completed, and the lines are those of 0.4.0"
-is "$(printf '%s\n' "$out" | sed -n 's/^Microseconds per//p' | xargs)" \
-    "write: read: read: write:" "and so are the histograms"
-bench --benchmarks=fillseq --compatibility
-like "$status:$err" "2:*--compatibility must be*" "the option needs a value"
 done_testing

@@ -65,9 +65,9 @@ done
 bench --benchmarks=fillseq --mmap_read
 like "$status:$err" '0:*--mmap_read had no effect*' "a fill reads nothing through a mapping"
 bench --benchmarks=fillseq --mmap_read=maybe
-like "$status:$err" '0:*--mmap_read has no effect: it must be*' "any value of --mmap_read runs"
+like "$status:$err" '2:*--mmap_read must be*' "an invalid value of --mmap_read is refused"
 bench --benchmarks=stats --mmap_read --use_direct_reads
-like "$status:$err" '0:*--mmap_read has no effect with --use_direct_reads*' "as does direct I/O"
+like "$status:$err" '0:*--mmap_read has no effect with --use_direct_reads*' "direct I/O maps nothing"
 
 bench --benchmarks=fillrandom,readheads --writes=200 --value_size=3 --threads=2 --reads=1
 like "$status:$out" '0:*readheads * 400 operations;' "readheads reads all entries in each thread"

@@ -79,9 +79,6 @@ is "$status:$keys" "0:a b" "and so is the time that the listing gives for it"
 scene goes-on
 restore_to staging.sdb
 put staging.sdb s --archive archive
-restore --compatibility 0.4.0
-like "$status:$keys:$err" "0:a b:*warning*restored copy*--history*" \
-    "lenient_restore gives the original, with a warning"
 put app.sdb c
 restore
 is "$status:$keys" "0:a b c" "an original that was written last is followed"
@@ -106,9 +103,7 @@ scene lost
 rm app.sdb app.sdb-archref && restore_to new.sdb
 put new.sdb c --archive archive
 restore
-is "$status:$keys" "0:a b c" "a lost database is followed to another path"
-restore --compatibility 0.4.0
-is "$status:$keys:$err" "0:a b c:" "also with lenient_restore"
+is "$status:$keys:$err" "0:a b c:" "a lost database is followed to another path"
 : >new.sdb && restore_to third.sdb
 put third.sdb d --archive archive
 mv third.sdb moved.sdb
@@ -168,14 +163,14 @@ scene crashed
 (printf 'put k c x\n.shell kill -9 $PPID\n' | "$sdb" app.sdb) 2>/dev/null
 restore
 like "$status:$keys:$err" "1::*has crashed*" "commits that are not archived yet fail a restore"
-restore --compatibility lenient_restore
-like "$status:$keys:$err" "0:a b:*warning*not archived yet*" "with lenient_restore they warn"
-restore --compatibility lenient_restore --until commit:4
-like "$status:$keys:$err" "1::*before the restore target*" "unless one is the target"
+restore --partial
+like "$status:$keys:$err" "0:a b:*warning*commits are missing*" "with --partial they warn"
+restore --until commit:4
+like "$status:$keys:$err" "1::*gap after commit 3*" "one of them cannot be the target"
 run "$sdb" archive list archive
 like "$status:$out" "0:*1-3*open*" "the listing shows the open log"
 mv archive unmounted && "$sdb" checkpoint app.sdb >/dev/null 2>&1 && mv unmounted archive
-restore --compatibility lenient_restore
+restore
 like "$status:$keys:$err" "1::*recovered without the archive*" "lost commits still fail it"
 
 # ---- the listing --------------------------------------------------------------------------------

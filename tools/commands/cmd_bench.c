@@ -16,7 +16,6 @@
 #include "bench/driver/bench_main.h"
 #include "bench/measure.h"
 #include "bench/workload.h"
-#include "engine/legacy/behaviors.h"
 #include "tools/commands/commands.h"
 
 extern const bench_engine bench_engine_sdb, bench_engine_sdb_lsm;
@@ -165,43 +164,22 @@ bool cmd_bench_has_flags(const struct command *command, const struct word *words
     return false;
 }
 
-/* Copies the words but --compatibility, which belongs to this program and not to db_bench. */
-static int take_compatibility(struct tool *tool, const struct word *words, size_t count,
-                              const char **out_arguments)
-{
-    static const char name[] = "--compatibility";
-
-    for (size_t i = 0; i < count; i++) {
-        const char *text = words[i].text;
-
-        if (strcspn(text, "=") != strlen(name) || strncmp(text, name, strlen(name)) != 0) {
-            *out_arguments++ = text;
-            continue;
-        }
-        const char *value = text[strlen(name)] ? text + sizeof name
-                            : ++i < count      ? words[i].text
-                                               : "";
-
-        if (sdb__legacy_parse(name, value, &tool->legacy) != SDB_OK)
-            return tool_misuse(tool, "%s", sdb_errmsg());
-    }
-    return STATUS_DONE;
-}
-
 int cmd_bench_flags(struct tool *tool, const struct word *words, size_t count)
 {
     static const bench_engine_place engines[] = {{"sdb", &bench_engine_sdb},
                                                  {"sdb-lsm", &bench_engine_sdb_lsm}};
-    bench_program program = {.name = "sdb bench",
-                             .engines = engines,
-                             .engine_count = sizeof engines / sizeof *engines,
-                             .cancelled = tool_interrupted};
+    const bench_program program = {.name = "sdb bench",
+                                   .engines = engines,
+                                   .engine_count = sizeof engines / sizeof *engines,
+                                   .cancelled = tool_interrupted};
     const char **arguments = calloc(count + 1, sizeof *arguments);
-    int status;
+    int status = STATUS_DONE;
 
     if (!arguments) return tool_fail(tool, "out of memory");
-    status = take_compatibility(tool, words, count, arguments);
-    program.is_legacy = legacy_has(tool->legacy, LEGACY_STATUS_AND_BENCH);
+    for (size_t i = 0; i < count && !status; i++) {
+        arguments[i] = words[i].text;
+        status = args_refuse_removed(tool, arguments[i]);
+    }
     if (!status) status = bench_main(&program, arguments);
     free(arguments);
     return status;

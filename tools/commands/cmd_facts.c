@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/legacy/behaviors.h"
 #include "engine/text/utf8.h"
 #include "tools/common/bytebuf.h"
 #include "tools/commands/commands.h"
@@ -414,7 +413,7 @@ static void count_earlier_holes(const sdb_db *db, sdb_stats *stats)
 
 int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode)
 {
-    const bool has_titles = mode == RENDER_TABLE && !legacy_has(tool->legacy, LEGACY_STAT_LABELS);
+    const bool has_titles = mode == RENDER_TABLE;
     const struct render_column columns[2] = {{has_titles ? "statistic" : "what", false},
                                              {"value", false}};
     sdb_stats stats = {.size = sizeof stats};

@@ -10,7 +10,6 @@
  */
 #include <string.h>
 
-#include "engine/legacy/behaviors.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
 #include "tools/common/encode.h"
@@ -98,36 +97,28 @@ static void show_json(const char *name, const sdb_keyspace_stats *s, const struc
     bytebuf_done(&text);
 }
 
-static void show_compactions(struct render *render, const sdb_keyspace_stats *s, bool is_legacy)
+static void show_compactions(struct render *render, const sdb_keyspace_stats *s)
 {
-    const double stall_s = (double)s->held_up_ms / 1000.0;
     char text[LINE];
 
-    (void)row(render, is_legacy ? "merges" : "compactions", tool_number(s->merges));
-    (void)snprintf(text, sizeof text, "%.1f%s",
-                   s->put_bytes ? (double)s->merged_bytes / (double)s->put_bytes : 0.0,
-                   is_legacy ? " times what was put" : "");
-    (void)row(render, is_legacy ? "they wrote" : "write amplification", text);
-    if (!is_legacy) {
-        (void)row(render, "write stall time", tool_duration(stall_s));
-        return;
-    }
-    (void)snprintf(text, sizeof text, "commits, for %.1f s in all", stall_s);
-    (void)row(render, "held up", s->held_up_ms ? text : "never");
+    (void)row(render, "compactions", tool_number(s->merges));
+    (void)snprintf(text, sizeof text, "%.1f",
+                   s->put_bytes ? (double)s->merged_bytes / (double)s->put_bytes : 0.0);
+    (void)row(render, "write amplification", text);
+    (void)row(render, "write stall time", tool_duration((double)s->held_up_ms / 1000.0));
 }
 
-static int show_table(const sdb_keyspace_stats *s, const struct levels *levels, bool is_legacy)
+static int show_table(const sdb_keyspace_stats *s, const struct levels *levels)
 {
-    const struct render_column columns[2] = {{is_legacy ? "what" : "statistic", false},
-                                             {"value", false}};
+    const struct render_column columns[2] = {{"statistic", false}, {"value", false}};
     struct render render;
 
     render_begin(&render, RENDER_TABLE, columns, 2, NULL, stdout);
     (void)row(&render, "engine", data_engine(s->engine));
     (void)row(&render, "compression", data_compression(s));
     (void)row(&render, "tree pages", tool_number(s->pages));
-    (void)row(&render, is_legacy ? "in the file" : "stored size", tool_bytes(s->stored_bytes));
-    if (s->engine != SDB_ENGINE_BTREE) show_compactions(&render, s, is_legacy);
+    (void)row(&render, "stored size", tool_bytes(s->stored_bytes));
+    if (s->engine != SDB_ENGINE_BTREE) show_compactions(&render, s);
     for (unsigned i = 0; i < levels->count; i++) draw_level(&render, levels, i);
     return render_end(&render, false) ? STATUS_DONE : STATUS_FAILED;
 }
@@ -144,7 +135,7 @@ int keyspace_show(struct tool *tool, sdb_db *db, const char *name, bool json)
     status = sdb_keyspace_stat(keyspace, &stats);
     if (status == SDB_OK) status = read_levels(keyspace, &levels);
     if (status != SDB_OK) return tool_fail_status(tool, status);
-    if (!json) return show_table(&stats, &levels, legacy_has(tool->legacy, LEGACY_STAT_LABELS));
+    if (!json) return show_table(&stats, &levels);
     show_json(name, &stats, &levels);
     return STATUS_DONE;
 }

@@ -144,8 +144,7 @@ static sdb_status restore(const char *source, const char *file, const sdb_restor
 int restore_forward(struct tool *tool, const struct args *args)
 {
     sdb_restore_options options = {.size = sizeof options, .progress = show,
-                                   .encryption_key = tool->options.encryption_key,
-                                   .compatibility = tool->compatibility};
+                                   .encryption_key = tool->options.encryption_key};
     sdb_restore_result result = {.size = sizeof result};
     const char *source = args->operand[0].text, *file = args->operand[1].text;
     const bool is_s3 = sdb_s3_is_url(source) || is_folder_url(source);

@@ -10,7 +10,7 @@
  * Not here: what options mean, except those that open a database.
  */
 #include "tools/common/args.h"
-#include "engine/legacy/behaviors.h"
+#include "engine/text/removed_settings.h"
 #include "tools/common/tool_feature.h"
 
 #include <assert.h>
@@ -147,8 +147,6 @@ static const struct tool_option table[OPTION_TOTAL] = {
                        .help = "certificates to trust for servers and nodes, in PEM"},
     [OPTION_TIME_LIMIT] = {"time-limit", "DURATION|none",
                            .help = "time limit per statement, such as 500ms or 30s"},
-    [OPTION_COMPATIBILITY] = {"compatibility", "0.3|0.4.0|NAMES",
-                              .help = "keep behaviors of an earlier release"},
     [OPTION_VERSION] = {"version", NULL, .help = "print the version"},
     [OPTION_HELP] = {"help", NULL, .help = "print this help"},
 };
@@ -253,12 +251,24 @@ static int require_option(const struct tool *tool, const struct command *command
     return features_require(tool, place, option, option);
 }
 
+int args_refuse_removed(const struct tool *tool, const char *text)
+{
+    const char *start = text + strspn(text, "-");
+    char name[64];
+
+    (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(start, "="), start);
+    if (start == text || sdb__removed_setting_check(name, NULL) == SDB_OK) return STATUS_DONE;
+    return tool_misuse(tool, "%s", sdb_errmsg());
+}
+
 static int unknown_option(const struct tool *tool, const struct command *command, const char *text,
                           size_t size)
 {
     char name[64];
     const char *meant;
+    const int refusal = args_refuse_removed(tool, text);
 
+    if (refusal) return refusal;
     if (require_option(tool, command, text, size)) return STATUS_FAILED;
     if (size < 2 || text[1] != '-' || size - 2 >= sizeof name)
         return tool_misuse(tool,
@@ -476,21 +486,6 @@ static int take_size(const struct tool *tool, const struct args *args, enum opti
     if (!text || tool_parse_size(text, out_bytes)) return STATUS_DONE;
     return tool_misuse(tool, "--%s must be a size such as 8K or 64M, got '%s'",
                        table[id].name, text);
-}
-
-int args_compatibility(struct tool *tool, const struct command *command, const struct args *args)
-{
-    const bool opens_files = command->accepts & ACCEPT(BACKEND);
-
-    if (!args_has(args, OPTION_COMPATIBILITY)) return STATUS_DONE;
-    tool->compatibility = args_text(args, OPTION_COMPATIBILITY);
-    if (sdb__legacy_parse("--compatibility", tool->compatibility, &tool->legacy) != SDB_OK)
-        return tool_misuse(tool, "%s", sdb_errmsg());
-    tool->options.compatibility = tool->compatibility;
-    if (tool->legacy && opens_files && args->count && tool_is_url(args->operand[0].text))
-        return tool_misuse(tool, "--compatibility needs a file; a server has its own "
-                           "setting compatibility");
-    return STATUS_DONE;
 }
 
 int args_backend(struct tool *tool, const struct args *args)

@@ -113,7 +113,6 @@ enum option_id {
     OPTION_TLS_KEY,
     OPTION_TLS_CA,
     OPTION_TIME_LIMIT,
-    OPTION_COMPATIBILITY,
     OPTION_VERSION,
     OPTION_HELP,
     OPTION_TOTAL
@@ -240,8 +239,8 @@ int args_backend(struct tool *tool, const struct args *args);
 /* Puts the other options of ACCEPT_OPENING into tool->options. */
 int args_opening(struct tool *tool, const struct args *args);
 
-/* Puts --compatibility into the tool and its options. */
-int args_compatibility(struct tool *tool, const struct command *command, const struct args *args);
+/* A usage error that points to the changelog, if `text` is an option that has been removed. */
+int args_refuse_removed(const struct tool *tool, const char *text);
 
 /* The name of an option, without its dashes. */
 const char *args_option_name(enum option_id id);

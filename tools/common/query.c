@@ -63,13 +63,12 @@ static int prepare_query(const struct tool *tool, sdb_sql *sql, const char *quer
 int query_open(const struct tool *tool, sdb_db *db, const char *table, const char *query,
                sdb_sql **out_sql, sdb_stmt **out_stmt)
 {
-    const sdb_sql_options options = {.size = sizeof options, .compatibility = tool->compatibility};
     sdb_status status;
 
     *out_sql = NULL;
     *out_stmt = NULL;
     if (table && query) return tool_misuse(tool, "give a table or --query, not both");
-    status = sdb_sql_open(db, &options, out_sql);
+    status = sdb_sql_open(db, NULL, out_sql);
     if (status == SDB_OK) status = regexp_define(NULL, *out_sql);
     if (status != SDB_OK) return tool_fail_status(tool, status);
     sdb_sql_on_progress(*out_sql, tool_poll_interrupt, NULL);

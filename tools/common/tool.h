@@ -33,8 +33,6 @@ struct tool {
     sdb_archive_options archive; /* if options.archive_folder is a URL; zeroed: the defaults */
     tool_open_fn *open_archived; /* opens the database in that case */
     uint64_t statement_ms; /* that one of SQL may take in the shell; 0: any time */
-    const char *compatibility; /* for sdb_sql_options; NULL: the default */
-    uint64_t legacy;           /* its set of behaviors (engine/legacy/behaviors.h) */
     const char *snapshot; /* the one to read; NULL: the database as it is */
     bool force_sql;       /* the shell was started with --force: sql/ keyspaces may change */
     bool distrusts_schema; /* the shell's next connection starts with trusted_schema off */

@@ -19,7 +19,6 @@
 #include <unistd.h>
 #include <sdb/sql.h>
 
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
 #include "tools/common/bytebuf.h"
 #include "tools/formats/plaintable.h"
@@ -414,9 +413,7 @@ static int define_plain(const struct copy *c, const struct object *table)
     done = text.failed ? tool_fail(c->tool, "out of memory")
                        : run(c, bytebuf_text(&text));
     /* A definition that is copied as it is has the same types. */
-    if (!done && strcmp(bytebuf_text(&text), table->sql) != 0 &&
-        !legacy_has(c->tool->legacy, LEGACY_FEWER_WARNINGS))
-        done = note_lost_types(c, table->name);
+    if (!done && strcmp(bytebuf_text(&text), table->sql) != 0) done = note_lost_types(c, table->name);
     bytebuf_done(&text);
     return done;
 }

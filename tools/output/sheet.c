@@ -71,8 +71,7 @@ static bool formats_blob(const struct sheet *sheet, unsigned column)
     const enum sheet_mode mode = sheet->style->mode;
 
     if (sheet->is_on_screen) return sheet_is_grid(mode) || mode == SHEET_LINE;
-    return mode == SHEET_MARKDOWN && !sheet->style->has_raw_vectors &&
-           sheet_is_vector(sheet->stmt, column);
+    return mode == SHEET_MARKDOWN && sheet_is_vector(sheet->stmt, column);
 }
 
 sdb_slice sheet_cell(struct sheet *sheet, unsigned column)

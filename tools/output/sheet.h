@@ -51,7 +51,6 @@ struct sheet_style {
     int widths[SHEET_WIDTHS]; /* of columns side by side; 0: by themselves; below 0: to the right */
     size_t wrap;              /* the width at which their cells wrap; 0: SHEET_WRAP */
     char table[SDB_KEYSPACE_NAME_MAX + 1]; /* that `insert` puts into */
-    bool has_raw_vectors;     /* markdown writes their bytes, as release 0.3.0 did */
     /* The rest applies only on a terminal. */
     bool fits;       /* .mode fit; `mode` is then SHEET_COLUMN */
     size_t max_rows; /* that it shows; at least 2 */

@@ -10,7 +10,6 @@
  */
 #include <string.h>
 
-#include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "tools/common/import_options.h"
 #include "tools/common/tool_feature.h"
 #include "tools/shell/shell.h"
@@ -91,7 +90,6 @@ static sdb_status make_table(struct load *l)
     sdb_stmt_free(create);
     bytebuf_done(&text);
     if (status != SDB_END) return status;
-    if (sdb__compatibility_has(l->shell->sql, LEGACY_FEWER_WARNINGS)) return SDB_OK;
     return sdb_sql_exec(l->shell->sql, "PRAGMA dialect", note_text_columns, l);
 }
 

@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "sql-lite-frontend/api/stmt_meaning.h"
-#include "sql-lite-frontend/pragma/compatibility_setting.h"
 #include "tools/commands/commands.h"
 #include "tools/common/tool_feature.h"
 #include "tools/shell/shell.h"
@@ -51,7 +50,6 @@ int shell_sql_open(struct shell *shell)
     sdb_status status = SDB_OK;
 
     options.time_ms = shell->tool->statement_ms;
-    options.compatibility = shell->tool->compatibility;
     options.busy_timeout = busy_timeout;
     options.context = shell->tool;
     if (!shell->sql) {
@@ -126,7 +124,6 @@ static int run_one(struct shell *shell, sdb_stmt *stmt)
     bool good = true;
 
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
-    shell->style.has_raw_vectors = sdb__compatibility_has(shell->sql, LEGACY_RAW_MARKDOWN_VECTORS);
     if (sdb_stmt_columns(stmt)) sheet_begin(&sheet, &shell->style, stmt, stdout);
     progress_begin(&shell->progress, "working", PROGRESS_ROWS);
     shell->worked = 0;

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/legacy/behaviors.h"
 #include "engine/platform/os.h"
 #include "tools/shell/shell.h"
 
@@ -31,7 +30,7 @@ void shell_style_begin(struct shell *shell, bool terminal)
         sheet_choose(&shell->style, SHEET_COLUMN);
         (void)snprintf(shell->style.null, sizeof shell->style.null, "NULL");
     }
-    shell->style.fits = terminal && !legacy_has(shell->tool->legacy, LEGACY_COLUMN_MODE);
+    shell->style.fits = terminal;
     shell->style.max_rows = DEFAULT_MAX_ROWS;
     shell->style.start_program = shell_program;
     shell->mode = facts_like(&shell->style);

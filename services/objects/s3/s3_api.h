@@ -42,7 +42,6 @@ struct s3_service {
     size_t admissions; /* that readers have */
     sdb_storage_class cold_storage;
     struct master_key_source master_key;
-    bool allows_idle_copy; /* of an object onto itself, as release 0.3.0 did */
     bool has_key_file; /* s3.key_file is set, so the cluster secret has no part in the key */
     struct metric reads, writes, client_errors, server_errors, denied, received, sent, forwarded;
 };

@@ -337,7 +337,7 @@ static sdb_status copy_object(struct s3api_request *r)
     TRY(read_directive(r, "x-amz-metadata-directive", &copies_metadata));
     TRY(read_directive(r, "x-amz-tagging-directive", &copies_tags));
     TRY(refresh_source(r, &source));
-    if (copies_metadata && copies_tags && !r->service->allows_idle_copy && is_idle_copy(r, &source))
+    if (copies_metadata && copies_tags && is_idle_copy(r, &source))
         return S3_BAD_REQUEST(r, "this copy of an object onto itself changes nothing; to replace "
                                  "its metadata, send x-amz-metadata-directive: REPLACE");
     from = &sdb_object_info(r->reader)->attributes;

@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "engine/legacy/behaviors.h"
 #include "engine/remote/s3/s3_xml.h"
 #include "services/core/api.h"
 #include "services/core/json_schema.h"
@@ -159,7 +158,6 @@ static sdb_status start(sdb_server *server, void **out_state)
     service->max_put_size = sdb__setting_number(server, "s3.max_put_size");
     service->min_part_size = sdb__setting_number(server, "s3.min_part_size");
     service->cold_storage = (sdb_storage_class)sdb__setting_number(server, "s3.cold_storage");
-    service->allows_idle_copy = sdb__setting_is_legacy(server, LEGACY_S3_SELF_COPY);
     service->last_request_id = sdb__loop_unix_ns(server->loop);
     link_init(&service->requests);
     status = open_listener(service);

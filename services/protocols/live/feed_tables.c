@@ -215,7 +215,7 @@ sdb_status sdb__feed_tables_check(const struct feed_tables *tables, uint64_t com
         if (table->is_denied)
             return FAIL(SDB_DENIED, "table %.100s was renamed, and the token's scope does not "
                                     "include its new name", table->name);
-        if ((!table->entry_id && !tables->waits_for_tables) || has_moved_within_feed(tables, table))
+        if (!table->entry_id || has_moved_within_feed(tables, table))
             return FAIL(SDB_INVALID, "no such row table: %.100s (it was dropped or renamed)",
                         table->name);
     }

@@ -21,11 +21,10 @@ struct feed_table {
     bool is_changed;            /* the client must read it again; the caller clears this */
 };
 
-/* The caller sets `count`, the names and `waits_for_tables`, and zeroes the rest. */
+/* The caller sets `count` and the names, and zeroes the rest. */
 struct feed_tables {
     struct feed_table items[FEED_NAMES_MAX];
     size_t count;
-    bool waits_for_tables; /* a name whose table is dropped does not end the feed */
     uint64_t snapshot; /* the last commit of the schema that was read at first */
 };
 

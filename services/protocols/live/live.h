@@ -27,7 +27,6 @@ struct feeds {
     struct list_link all;
     size_t count, max_count;
     uint64_t keep_bytes, resume_ns;
-    bool keeps_log_for_others; /* for clients that come from another node */
 
     struct job job;
     struct net_timer timer;

@@ -8,12 +8,10 @@
  *
  * Checkpoints remove the log that no stream needs. So that a client can reconnect, two anchor
  * streams stay open at earlier positions, and the older is replaced every ws.feed_resume. A
- * replicated database has them even without a feed, because a client may come from another node,
- * unless the setting `compatibility` includes local_feed_log.
+ * replicated database has them even without a feed, because a client may come from another node.
  */
 #include <sdb/replication.h>
 
-#include "engine/legacy/behaviors.h"
 #include "services/core/leadership.h"
 #include "services/core/log.h"
 #include "services/core/settings.h"
@@ -127,7 +125,7 @@ static bool shares_positions(const struct live_service *service)
 {
     sdb_db *db = service->server->db;
 
-    return service->feeds.keeps_log_for_others && sdb_replication_of(db) &&
+    return service->feeds.max_count && sdb_replication_of(db) &&
            strcmp(sdb_path(db), ":memory:") != 0;
 }
 
@@ -311,8 +309,6 @@ sdb_status sdb__live_subscribe(struct live_request *request)
     feed->reader.db = service->server->db;
     feed->reader.marks = &service->feeds.marks;
     feed->reader.keep_bytes = service->feeds.keep_bytes;
-    feed->reader.tables.waits_for_tables =
-        sdb__setting_is_legacy(service->server, LEGACY_CHANGE_STREAMS);
     feed->client = client;
     status = configure(feed, request->fields);
     if (status != SDB_OK) {
@@ -341,8 +337,6 @@ void sdb__feeds_init(struct live_service *service)
     feeds->max_count = sdb__setting_number(service->server, "ws.max_feeds");
     feeds->keep_bytes = sdb__setting_number(service->server, "ws.feed_log");
     feeds->resume_ns = sdb__setting_number(service->server, "ws.feed_resume") * NET_MS;
-    feeds->keeps_log_for_others =
-        feeds->max_count && !sdb__setting_is_legacy(service->server, LEGACY_LOCAL_FEED_LOG);
     feeds->job = (struct job){.run = read_batch, .done = finish_batch, .context = service};
     feeds->timer = (struct net_timer){.run = start_batch, .context = service};
     schedule(service, 0);

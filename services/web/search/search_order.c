@@ -233,13 +233,9 @@ sdb_status sdb__site_read_order(const struct query_parameters *p, struct json js
     hit->keys = sdb__arena_alloc(arena, (p->sort_count + 1) * sizeof *hit->keys);
     if (!hit->keys) return SDB_NOMEM;
     for (size_t i = 0; i < p->sort_count; i++) {
-        /* A node of an earlier release sends only "sort". */
-        struct json value = i ? (struct json){0} : json_member(json, "sort");
-
         has_more = has_more && sdb__json_next(&keys);
-        if (has_more) value = keys.value;
         hit->keys[i] = (struct sort_key){KEY_MISSING, p->sorts[i].is_descending, .text = {"", 0}};
-        TRY(read_sort_key(value, arena, &hit->keys[i]));
+        if (has_more) TRY(read_sort_key(keys.value, arena, &hit->keys[i]));
     }
     return SDB_OK;
 }

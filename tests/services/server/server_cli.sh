@@ -29,6 +29,11 @@ run "$sdb" serve --show-config --config server.conf --set max_body=1M
 like "$out" "*durability = everysec*max_body = 1M*log.format = json*" "options override the file"
 run "$sdb" serve app.sdb --set nonsense=1
 like "$status:$err" "2:*unknown setting 'nonsense'*" "an unknown setting is a usage error"
+run "$sdb" serve app.sdb --set compatibility=0.4.0
+like "$status:$err" "2:*compatibility has been removed*changelog*" "and so is a removed one"
+echo 'compatibility = 0.4' >saved.conf
+run "$sdb" serve --show-config --config saved.conf
+is "$status:$out" "0:$("$sdb" serve --show-config)" "unless it selects no old behavior"
 
 serve app.sdb --config server.conf
 like "$(cat facts)" "http *127.0.0.1:[1-9]*token_file */app.sdb.token" "prints port and file"

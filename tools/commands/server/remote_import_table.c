@@ -14,7 +14,6 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/column_note.h"
 #include "tools/commands/server/remote_statement.h"
@@ -155,33 +154,6 @@ static sdb_status mirror_remote_dialect(struct table_upload *upload)
     return sdb_sql_exec(upload->transfer->sql, "PRAGMA dialect = standard", NULL, NULL);
 }
 
-/* Gives the scratch database those behaviors of the server that this release knows. */
-static sdb_status mirror_remote_behaviors(struct table_upload *upload)
-{
-    enum { NAME, ENABLED = 2 };
-    sdb_client *client = upload->transfer->client;
-    struct bytebuf *text = start_upload_sql(upload, "PRAGMA legacy_behaviors");
-    sdb_status status;
-
-    if (upload->is_scoped) return SDB_OK;
-    TRY(remote_send_sql(client, text, NULL));
-    start_upload_sql(upload, "PRAGMA compatibility = '0.4");
-    while ((status = sdb_client_next_row(client)) == SDB_OK) {
-        const sdb_slice name = sdb_client_column(client, NAME).bytes;
-
-        for (int i = 0; i < LEGACY_BEHAVIOR_COUNT; i++) {
-            const char *known = sdb__legacy_name((enum legacy_behavior)i);
-
-            if (sdb_client_column(client, ENABLED).integer && strlen(known) == name.size &&
-                memcmp(known, name.data, name.size) == 0)
-                bytebuf_add_format(text, ",%s", known);
-        }
-    }
-    if (status != SDB_END) return status;
-    bytebuf_add_byte(text, '\'');
-    return text->failed ? SDB_NOMEM : sdb_sql_exec(upload->transfer->sql, text->data, NULL, NULL);
-}
-
 /* If the server has no such table, the import creates it. */
 static sdb_status mirror_remote_columns(struct table_upload *upload)
 {
@@ -238,7 +210,6 @@ static sdb_status load_scratch_table(struct table_upload *upload)
 {
     const struct remote_transfer *transfer = upload->transfer;
 
-    TRY(mirror_remote_behaviors(upload));
     TRY(mirror_remote_columns(upload));
     EACH_TOOL_WITH(feature, load_table)
         TRY((*feature)->load_table(transfer->sql, import_path(transfer->file), upload->name,

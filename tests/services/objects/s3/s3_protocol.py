@@ -533,15 +533,12 @@ def cluster():
         assert int(metrics.split("\nsdb_s3_forwarded_total ")[1].split()[0]) > 10
 
 
-def release_0_3():
-    for release, expect in ("0.4", "InvalidRequest"), ("0.3", 200):
-        with serve(SDB, *OPTIONS, "--set", f"compatibility={release}") as server:
-            s3 = connect(server.request)
-            s3("PUT", "/box/self", "a")
-            s3("PUT", "/box/self", x_amz_copy_source="box/self", expect=expect)
-            assert s3("GET", "/box/self").body == b"a"
-            reply = server.request("POST", "/v1/sql", {"sql": "PRAGMA compatibility"})
-            assert reply["rows"] == [[release]], reply
+def self_copy():
+    with serve(SDB, *OPTIONS) as server:
+        s3 = connect(server.request)
+        s3("PUT", "/box/self", "a")
+        s3("PUT", "/box/self", x_amz_copy_source="box/self", expect="InvalidRequest")
+        assert s3("GET", "/box/self").body == b"a"
 
 
 def rotation():

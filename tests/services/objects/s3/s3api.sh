@@ -27,7 +27,7 @@ python_check "operations, signatures, checksums, ACLs, bad input and a restart" 
 python_check "a follower passes writes to the leader, and every node reads them" $script cluster
 python_check "keys outlast two replacements of the cluster secret" $script rotation
 python_check "the old secret brings back the keys of a database" $script lost_secret
-python_check "compatibility=0.3 allows an idle self-copy, and reaches SQL" $script release_0_3
+python_check "a copy onto itself must change something" $script self_copy
 policies=tests/services/objects/s3/s3_policies.py forms=tests/services/objects/s3/s3_forms.py
 python_check "bucket policies allow and deny, and survive a backup and a dump" $policies policies
 python_check "every node applies a policy to the client's own address" $policies policy_cluster

@@ -243,17 +243,6 @@ async def check_earlier_names(server: Server) -> None:
         await feed.close()
 
 
-async def check_feed_without_table(server: Server) -> None:
-    server.sql("CREATE TABLE t(id INTEGER PRIMARY KEY)")
-    feed, _ = await follow(server, "t")
-    for step in ("DROP TABLE t", "CREATE TABLE secret(id INTEGER PRIMARY KEY)",
-                 "INSERT INTO secret VALUES (4711)", "CREATE TABLE t(id INTEGER PRIMARY KEY)",
-                 "INSERT INTO t VALUES (1)"):
-        server.sql(step)
-    assert await read_through(feed, ("put", 1)) == [("changed", None)] * 2 + [("put", 1)]
-    await feed.close()
-
-
 async def check_schema_changes() -> None:
     with serve(SDB) as server:
         await check_migrations(server)
@@ -261,8 +250,6 @@ async def check_schema_changes() -> None:
         await check_earlier_names(server)
     with serve(SDB, "--durability", "everysec", database="unsynced.sdb") as server:
         await check_earlier_names(server)
-    with serve(SDB, "--set", "compatibility=change_streams", database="old.sdb") as server:
-        await check_feed_without_table(server)
 
 
 async def check_node():

@@ -16,7 +16,7 @@ python_check "a feed follows its table through schema changes, or ends" $script 
 history=tests/services/protocols/live/live_history.py
 python_check "positions of an undone history are refused" $history restore
 python_check "a position is valid on every node, also after a failover" $history nodes
-python_check "compatibility=0.3 keeps no log without a feed" $history unkept
+python_check "a cluster keeps the log without a feed, unless feeds are off" $history unkept
 python_check "a restored cluster refuses the old one's positions" $history cluster_restore
 NODE_PATH=${NODE_PATH:+$NODE_PATH:}/usr/share/nodejs
 export NODE_PATH

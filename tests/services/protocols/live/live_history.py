@@ -95,13 +95,13 @@ def check_nodes():
 
 
 def check_unkept():
-    """Without a feed, checkpoints remove the log only with compatibility=0.3."""
+    """Without a feed, checkpoints remove the log only with ws.max_feeds=0."""
     def keeps_first_segment(node):
         node.sql("CREATE TABLE IF NOT EXISTS t(b); INSERT INTO t VALUES (zeroblob(1000000))")
         node.sql("PRAGMA wal_checkpoint")
         return os.path.exists(f"{node.name}.sdb-wal/{1:016}.log")
 
-    with Cluster(SDB, (*FAST_TIMERS, "--set=compatibility=0.3"), size=1, name="old") as cluster:
+    with Cluster(SDB, (*FAST_TIMERS, "--set=ws.max_feeds=0"), size=1, name="off") as cluster:
         assert not all(keeps_first_segment(cluster.nodes[0]) for _ in range(8))
     with Cluster(SDB, size=1) as cluster:
         assert all(keeps_first_segment(cluster.nodes[0]) for _ in range(8))

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cmd_cluster.c: `sdb cluster status`, `remove` and `transfer`, through any node's HTTP routes. */
-#include "engine/legacy/behaviors.h"
 #include "tools/commands/cluster/members/cluster_backup_tool.h"
 #include "tools/commands/cluster/members/cluster_tool.h"
 #include "tools/commands/cluster/members/shard_tool.h"
@@ -94,7 +93,7 @@ static int print_member(void *render, sdb_stmt *row)
     return !render_row(render, cells);
 }
 
-static sdb_status print_members(const struct contact *contact, bool has_format)
+static sdb_status print_members(const struct contact *contact)
 {
     static const struct render_column columns[MEMBER_COLUMNS] = {
         {"id", false},  {"role", false},    {"health", false},
@@ -105,11 +104,10 @@ static sdb_status print_members(const struct contact *contact, bool has_format)
     print_text("cluster ", *contact->cluster ? contact->cluster : "unknown");
     (void)printf(", term %lld", (long long)contact->term);
     print_text(", as seen by ", contact->id);
-    if (has_format && *contact->format) print_text(", format ", contact->format);
-    if (has_format && contact->age_ms >= 0)
-        (void)printf(", %lld ms old", (long long)contact->age_ms);
+    if (*contact->format) print_text(", format ", contact->format);
+    if (contact->age_ms >= 0) (void)printf(", %lld ms old", (long long)contact->age_ms);
     (void)putchar('\n');
-    render_begin(&render, RENDER_TABLE, columns, MEMBER_COLUMNS - !has_format, NULL, stdout);
+    render_begin(&render, RENDER_TABLE, columns, MEMBER_COLUMNS, NULL, stdout);
     status = remote_query_reply(contact->status,
                                 "SELECT value ->> 'id', value ->> 'role', value ->> 'health', "
                                 "ifnull(value ->> 'lag', '?') || '', value ->> 'address', "
@@ -132,7 +130,6 @@ int cluster_print_json(void *context, sdb_stmt *row)
 
 int cmd_cluster_status(struct tool *tool, const struct args *args)
 {
-    const bool has_format = !legacy_has(tool->legacy, LEGACY_STATUS_AND_BENCH);
     struct contact contact;
     int done = open_contact(tool, args, &contact);
 
@@ -141,7 +138,7 @@ int cmd_cluster_status(struct tool *tool, const struct args *args)
                   args_has(args, OPTION_JSON)
                       ? remote_query_reply(contact.status, "SELECT json(?)", cluster_print_json,
                                            NULL)
-                      : print_members(&contact, has_format));
+                      : print_members(&contact));
     if (done) return done;
     tool_flush_output();
     if (*contact.leader) {
@@ -220,8 +217,7 @@ int cmd_cluster_transfer(struct tool *tool, const struct args *args)
 static const struct command cluster_subcommands[] = {
     {"cluster status", "URL",
      "Show the members of a cluster, with their roles and lag",
-     CLUSTER_STATUS_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT | ACCEPT(COMPATIBILITY), 1, 1,
-     cmd_cluster_status},
+     CLUSTER_STATUS_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 1, cmd_cluster_status},
     {"cluster remove", "URL [MEMBER]",
      "Remove a member from its cluster",
      CLUSTER_REMOVE_DETAILS, ACCEPT_CLIENT, 1, 2, cmd_cluster_remove},

@@ -34,10 +34,8 @@ struct table_import {
 static int load(struct table_import *job, sdb_db *db)
 {
     const char *path = import_path(job->source);
-    const sdb_sql_options options = {.size = sizeof options,
-                                     .compatibility = job->tool->compatibility};
     sdb_sql *sql = NULL;
-    sdb_status status = sdb_sql_open(db, &options, &sql);
+    sdb_status status = sdb_sql_open(db, NULL, &sql);
     int done = STATUS_DONE;
 
     if (status == SDB_OK) sdb_sql_on_warning(sql, tool_warn, NULL);

@@ -193,7 +193,6 @@ static int run_all(struct job *job, sdb_db *db)
     int done = STATUS_DONE;
 
     options.time_ms = job->tool->statement_ms;
-    options.compatibility = job->tool->compatibility;
     status = sdb_sql_open(db, &options, &job->sql);
     if (status != SDB_OK) return tool_fail_status(job->tool, status);
     sdb_sql_on_progress(job->sql, tool_poll_interrupt, NULL);

@@ -2,7 +2,6 @@
 /* cmd_replica.c: `sdb replica status`, `promote` and `remove`, through a server's HTTP routes. */
 #include <sdb/replica.h>
 
-#include "engine/legacy/behaviors.h"
 #include "tools/common/escape.h"
 #include "tools/output/render.h"
 #include "tools/commands/replication/replica/replica_tool.h"
@@ -13,11 +12,6 @@
     "'false'), type, atom)) FROM json_tree(json_remove(?, '$.replicas')) WHERE atom NOT NULL"
 
 enum { REPLICA_COLUMNS = 7 };
-
-struct replica_table {
-    struct render render;
-    size_t column_count;
-};
 
 /* The text comes from the server, so it must not reach the terminal as it is. */
 static int print_line(void *context, sdb_stmt *row)
@@ -34,30 +28,25 @@ static int print_replica(void *context, sdb_stmt *row)
     static const struct render_column columns[REPLICA_COLUMNS] = {
         {"replica", false},    {"state", false}, {"sequence", true},
         {"lag_commits", true}, {"lag_ms", true}, {"contact_ms", true}, {"format", false}};
-    struct replica_table *table = context;
-    struct render *render = &table->render;
+    struct render *render = context;
     sdb_slice cells[REPLICA_COLUMNS];
 
-    if (!render->out)
-        render_begin(render, RENDER_TABLE, columns, table->column_count, NULL, stdout);
+    if (!render->out) render_begin(render, RENDER_TABLE, columns, REPLICA_COLUMNS, NULL, stdout);
     for (unsigned i = 0; i < REPLICA_COLUMNS; i++) cells[i] = sdb_stmt_text(row, i);
     return !render_row(render, cells);
 }
 
-static sdb_status print_status(const struct tool *tool, sdb_slice reply)
+static sdb_status print_status(sdb_slice reply)
 {
-    const bool has_format = !legacy_has(tool->legacy, LEGACY_STATUS_AND_BENCH);
-    struct replica_table table = {.column_count = REPLICA_COLUMNS - !has_format};
-    sdb_status status = remote_query_reply(
-        reply, has_format ? SELECT_FACTS : SELECT_FACTS " AND key NOT GLOB 'format*'", print_line,
-        NULL);
+    struct render render = {0};
+    sdb_status status = remote_query_reply(reply, SELECT_FACTS, print_line, NULL);
 
     if (status == SDB_OK)
         status = remote_query_reply(
             reply, "SELECT value ->> 'name', value ->> 'state', value -> 'sequence', value -> "
                    "'lag_commits', value -> 'lag_ms', value -> 'contact_ms', ifnull(value ->> "
-                   "'format', '?') FROM json_each(?, '$.replicas')", print_replica, &table);
-    if (table.render.out) (void)render_end(&table.render, false);
+                   "'format', '?') FROM json_each(?, '$.replicas')", print_replica, &render);
+    if (render.out) (void)render_end(&render, false);
     return status;
 }
 
@@ -77,7 +66,7 @@ static int call(struct tool *tool, const struct args *args, const char *method, 
     if (status == SDB_OK)
         status = args_has(args, OPTION_JSON)
                      ? remote_query_reply(reply, "SELECT json(?)", print_line, NULL)
-                     : print_status(tool, reply);
+                     : print_status(reply);
     done = status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
     sdb_client_close(client);
     return done;
