@@ -197,7 +197,7 @@ sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
     const unsigned retired_flag = 1u << 3;
 
     if (!db || !out_txn) return FAIL(SDB_INVALID, "sdb_txn_begin: an argument is NULL");
-    flags &= ~retired_flag;
+    if (can_conflict(flags)) flags &= ~retired_flag;
     if (flags & ~(unsigned)(SDB_TXN_WRITE | SDB_TXN_BATCH | SDB_TXN_SERIALIZABLE))
         return FAIL(SDB_INVALID, "sdb_txn_begin: unknown flags %#x", flags);
     assert(sdb__thread_may_wait());

@@ -454,7 +454,8 @@ START_TEST(a_program_may_still_pass_the_retired_flag)
     sdb_txn *txn;
 
     open_with(0);
-    IS(sdb_txn_begin(db, SDB_TXN_WRITE | 1u << 4, &txn), SDB_INVALID);
+    IS(sdb_txn_begin(db, 1u << 3, &txn), SDB_INVALID);
+    IS(sdb_txn_begin(db, SDB_TXN_WRITE | SDB_TXN_BATCH | 1u << 3, &txn), SDB_INVALID);
     txn = kv_begin(db, SDB_TXN_WRITE | 1u << 3);
     ck_assert_uint_eq(txn->flags, SDB_TXN_WRITE); /* an owner would refuse the bit */
     churn(txn, TREE, 0, CHURN);
