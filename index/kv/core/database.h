@@ -136,7 +136,6 @@ struct sdb_db {
     sdb_allocator own_allocator;
     const sdb_allocator *allocator;
     sdb_options options; /* with defaults filled in */
-    _Atomic uint64_t legacy;   /* its set of behaviors (engine/legacy/behaviors.h); only grows */
     char *path, *real_path, *wal_folder; /* `path` is as given, for messages; the others resolved */
     char *archive; /* folder that keeps segments of the log; NULL: none */
     sdb_breaker *archive_breaker; /* for checkpoints in the background, if there is an archive */
