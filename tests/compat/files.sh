@@ -106,6 +106,9 @@ for archive in "$compat"/releases/*/jobs.tar.xz; do
     ok "$release: the jobs are listed" prints jobs.txt list_jobs
     ok "$release: the jobs run" prints jobs.changed.txt run_and_list_jobs
     deep_check jobs "after the jobs have run"
+    [ "$release" != 0.6.0 ] ||
+        like "$("$sdb" jobs.sdb "SELECT message FROM job_history('compatibility')")" \
+            "*compatibility has been removed*" "$release: the job with that setting gives a warning"
 done
 
 mkdir "$work/staged" && cd "$work/staged" && tar -xJf "$compat/staged_log.tar.xz" || exit 1
