@@ -209,10 +209,10 @@ START_TEST(lists_and_generators_come_in_sequence)
         "SELECT b FROM t WHERE a = 3 UNION ALL SELECT x FROM u UNION ALL SELECT id FROM t",
         "SELECT group_concat(x) FROM (SELECT x FROM u UNION ALL SELECT b FROM t WHERE a = 3)",
         "WITH RECURSIVE r(n) AS (SELECT 1 UNION SELECT n * 7 % 1009 FROM r) SELECT n FROM r",
-        "WITH RECURSIVE r(n, depth) AS (SELECT 1, 0 UNION ALL SELECT id, depth + 1 FROM t JOIN r "
-        "ON id / 2 = n AND id < 50) SELECT depth FROM r",
-        "WITH RECURSIVE r(n, depth) AS (SELECT 1, 0 UNION ALL SELECT id, depth + 1 FROM r JOIN t "
-        "ON id / 2 = n AND id < 20 ORDER BY 2 DESC, 1) SELECT n FROM r",
+        ("WITH RECURSIVE r(n, depth) AS (SELECT 1, 0 UNION ALL SELECT id, depth + 1 FROM t JOIN r "
+         "ON id / 2 = n AND id < 50) SELECT depth FROM r"),
+        ("WITH RECURSIVE r(n, depth) AS (SELECT 1, 0 UNION ALL SELECT id, depth + 1 FROM r JOIN t "
+         "ON id / 2 = n AND id < 20 ORDER BY 2 DESC, 1) SELECT n FROM r"),
         "SELECT value FROM json_each((SELECT json_group_array(b) FROM t WHERE a = 1))",
         "SELECT fullkey FROM json_tree('{\"z\":[3,{\"y\":1,\"b\":2}],\"a\":2}')",
         "SELECT t.id, value FROM t, json_each(json_array(b, a, 5)) WHERE a > 9",
