@@ -19,7 +19,6 @@
 #include "engine/text/removed_settings.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/cache_size.h"
-#include "index/kv/core/database.h"
 #include "index/kv/core/erasure.h"
 #include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/api/clean_backup.h"

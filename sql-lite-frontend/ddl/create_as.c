@@ -6,7 +6,6 @@
 
 #include "engine/base/status.h"
 #include "engine/text/embedding.h"
-#include "index/kv/core/above.h"
 #include "index/kv/core/format_level.h"
 #include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/exec/nested.h"

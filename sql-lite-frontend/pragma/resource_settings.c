@@ -2,7 +2,6 @@
 /* resource_settings.c: PRAGMA cache_size, mmap_size, shrink_memory and locking_mode. */
 #include "engine/base/status.h"
 #include "index/kv/core/cache_size.h"
-#include "index/kv/core/database.h"
 #include "index/kv/core/turns.h"
 #include "sql-lite-frontend/pragma/handlers.h"
 #include "sql-lite-frontend/pragma/settings.h"

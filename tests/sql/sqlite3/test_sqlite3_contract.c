@@ -157,7 +157,7 @@ static const char *opening(const char *name, int flags)
 #define OPENS(name, flags, wanted) ck_assert_str_eq(opening(name, flags), wanted)
 
 #define REMOVED(name)                                                                              \
-    "the setting " name " has been removed; see \"Upgrading from 0.6.0\" in the changelog "         \
+    "the setting " name " has been removed; see \"Upgrading from 0.6.0\" in the changelog "        \
     "(CHANGELOG.md)"
 
 START_TEST(removed_settings_are_refused)
