@@ -145,8 +145,6 @@ declare namespace Database {
     mmapSize?: number;
     /** Sets the SQL dialect, which is stored in the file. */
     dialect?: 'sqlite' | 'standard';
-    /** Keeps behaviors of an earlier release: '0.3', '0.4.0', or a list of names; '0.4', none. */
-    compatibility?: '0.3' | '0.4' | '0.4.0' | (string & {});
     /** Whether BEGIN or SAVEPOINT may leave a transaction open, which all tasks share; true. */
     manualTransactions?: boolean;
     /** Whether SQL may use COPY, read_csv and the other file functions; true. */
@@ -157,11 +155,6 @@ declare namespace Database {
     timeout?: number;
     /** How many asynchronous reads run at once, up to 256; 8. With 0, all calls run in order. */
     readers?: number;
-    /**
-     * Whether an asynchronous read sees the last commit instead of waiting for another task's
-     * transaction; false. Recommended for servers. It needs at least 1 reader.
-     */
-    snapshotReads?: boolean;
     /** Called with each SQL statement, with its parameters filled in, before it runs. */
     verbose?: ((sql: string) => void) | null;
   }

@@ -39,7 +39,7 @@ const isText = (value, maxLength) =>
   typeof value === 'string' && value.length > 0 && value.length <= maxLength;
 
 // Foreign keys are on by default, and so in the SQL job that this connection schedules.
-const db = new Database(process.env.DESK_DB || 'desk.sdb', { snapshotReads: true });
+const db = new Database(process.env.DESK_DB || 'desk.sdb');
 db.transaction(() => {
   db.exec(SCHEMA);
   db.jobs.schedule('receipts', { every: 1000, callback: 'send_receipts', timeout: 5000 });

@@ -69,7 +69,7 @@ function createApp(db) {
 
 if (require.main === module) {
   const [file = 'notes.sdb', port = '3000'] = process.argv.slice(2);
-  const db = new Database(file, { manualTransactions: false, snapshotReads: true });
+  const db = new Database(file, { manualTransactions: false });
   const server = createApp(db).listen(Number(port), '127.0.0.1');
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => server.close());
 }

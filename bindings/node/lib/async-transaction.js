@@ -142,7 +142,6 @@ async function transactionAsync(connection, body, options) {
     check.choice(given.mode ?? 'immediate', 'the option "mode"', ['immediate', 'deferred']);
   connection.checkMaySubmit();
   ownership.checkMayBegin();
-  connection.scheduler.noteWrite();
   return ownership.whenHeld(async () => {
     ownership.checkMayBegin();
     return ownership.hold(scope => new AsyncTransaction(connection, scope).run(fn, mode, signal));

@@ -51,10 +51,6 @@ class Connection extends Session {
   receivers = new Receivers(this);
   /** How long a job waits for another task's transaction. */
   timeout = 0;
-  /** The behaviors that the option compatibility selects. @type {ReadonlySet<unknown>} */
-  legacy = new Set();
-  /** Whether they include untyped_parameters. */
-  bindsBlobs = false;
   isInCallback = false;
   isUnsafe = false;
   bigints = false;

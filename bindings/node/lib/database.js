@@ -31,10 +31,19 @@ const READERS = 8, READERS_MAX = 256;
 const OBJECT_GRACE_MS = 15 * 60_000;
 const BACKENDS = ['auto', 'io_uring', 'posix'];
 const DIALECTS = ['sqlite', 'standard'];
-const COMPATIBILITY_RULE = 'the option "compatibility" must be one of 0.3, 0.4, 0.4.0, or a list '
-  + 'of the names in PRAGMA legacy_behaviors';
+/** Each option that no longer exists, with the value that asks for what the package always does. */
+const REMOVED_OPTIONS = { compatibility: '0.4', snapshotReads: true };
 const VIRTUAL_TABLES = `SELECT name FROM pragma_table_list
   WHERE schema = 'main' AND type = 'virtual' ORDER BY name`;
+
+/** @param {Record<string, unknown>} given */
+function refuseRemovedOptions(given) {
+  for (const [name, harmless] of Object.entries(REMOVED_OPTIONS)) {
+    if ((given[name] ?? harmless) === harmless) continue;
+    throw new TypeError(`the option "${name}" has been removed; see "Upgrading from 0.6.0" in the `
+      + 'changelog (CHANGELOG.md)');
+  }
+}
 
 /** @param {unknown} source @param {unknown} options */
 function readSettings(source, options) {
@@ -46,18 +55,14 @@ function readSettings(source, options) {
   if ('memory' in given) throw new TypeError('for a database in memory, open ":memory:"');
   if (given.nativeBinding != null) throw new TypeError('sdb has no option "nativeBinding"');
   if (readonly && memory && !image) throw new TypeError('a new memory database cannot be readonly');
-  const snapshotReads = check.flag(given, 'snapshotReads');
-  if (snapshotReads && given.readers === 0) {
-    throw new TypeError('the option "snapshotReads" needs at least 1 reader');
-  }
+  refuseRemovedOptions(given);
   if (!memory && !/^(file|rados):/.test(file) && !fs.existsSync(path.dirname(file))) {
     throw new TypeError('Cannot open database because the directory does not exist');
   }
   return {
-    name, file, image, memory, readonly, snapshotReads, key: check.key(given.key),
+    name, file, image, memory, readonly, key: check.key(given.key),
     dialect: given.dialect == null ? null
       : check.choice(given.dialect, 'the option "dialect"', DIALECTS),
-    compatibility: given.compatibility ?? null,
     backend: check.choice(given.backend ?? 'auto', 'the option "backend"', BACKENDS),
     noLog: check.flag(given, 'noLog'),
     mmapSize: check.count(given.mmapSize ?? 0, 'the option "mmapSize"'),
@@ -76,20 +81,6 @@ function setDialect(connection, /** @type {string} */ dialect) {
   connection.call(Op.exec, `PRAGMA dialect = ${dialect}`);
 }
 
-/** @param {Connection} connection @param {unknown} value */
-function setCompatibility(connection, value) {
-  if (typeof value !== 'string' || value.includes('\0')) throw new TypeError(COMPATIBILITY_RULE);
-  try {
-    connection.call(Op.exec, `PRAGMA compatibility = '${value.replaceAll("'", "''")}'`);
-  } catch (cause) {
-    throw new TypeError(COMPATIBILITY_RULE, { cause });
-  }
-  const rows = /** @type {unknown[][]} */ (
-    new Statement(null, connection, 'PRAGMA legacy_behaviors').raw().all());
-  connection.legacy = new Set(rows.filter(([, , isEnabled]) => isEnabled).map(([name]) => name));
-  connection.bindsBlobs = connection.legacy.has('untyped_parameters');
-}
-
 // Not private fields, because programs wrap a Database in a Proxy to open it lazily.
 const CONNECTION = Symbol(), TRANSACTIONS = Symbol();
 
@@ -104,7 +95,6 @@ class Database {
       const warning = !settings.image && connection.call(Op.checkArchive).string();
       if (warning) process.emitWarning(warning, { code: 'SDB_NOT_ARCHIVED' });
       if (settings.mmapSize) connection.call(Op.exec, `PRAGMA mmap_size = ${settings.mmapSize}`);
-      if (settings.compatibility !== null) setCompatibility(connection, settings.compatibility);
       if (settings.dialect) setDialect(connection, settings.dialect);
     } catch (error) {
       connection.close();
@@ -113,9 +103,7 @@ class Database {
     connection.callbacks.logger = settings.logger;
     connection.allowsManualTransactions = settings.manualTransactions;
     connection.timeout = settings.timeout;
-    const isOrdered = connection.legacy.has('ordered_reads') && !settings.snapshotReads;
-    connection.readers.max = isOrdered ? 0 : settings.readers;
-    connection.scheduler.snapshotReads = settings.snapshotReads;
+    connection.readers.max = settings.readers;
     this[CONNECTION] = connection;
     this[TRANSACTIONS] = new Transactions(connection);
     for (const key of [CONNECTION, TRANSACTIONS]) {

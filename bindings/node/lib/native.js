@@ -13,8 +13,7 @@
  * @property {() => void} disconnect
  * @property {() => void} [closeAtExit] Closes every link of this thread. WebAssembly lacks it.
  * @property {(large?: Buffer) => Delivery} call Runs a request.
- * @property {(large?: Buffer) => boolean} submit Starts a request on the link's thread. Returns
- *   whether the link already had a write lock.
+ * @property {(large?: Buffer) => void} submit Starts a request on the link's thread.
  * @property {() => Delivery | boolean} collect Takes that thread's reply or callback. If it has
  *   none, returns whether the request has turned out to be slow.
  * @property {(large?: Buffer) => void} answer Answers that callback.

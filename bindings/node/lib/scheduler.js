@@ -10,11 +10,7 @@
 // A barrier is a job in the line that may write, outside transactionAsync(). A read starts after
 // the barriers that precede it, unless the main session is waiting for a lock.
 //
-// Behind another task's transaction, a read is deferred: it is offered when it takes its place, or
-// when the main session has to wait for the write lock. With `snapshotReads` it is offered at once.
-//
-// Without `snapshotReads`, a read that follows a write in the same turn of the event loop passes
-// no barrier or transaction. Such reads have their own list of offers, so that others pass them.
+// Behind another task's transaction, a read is offered at once, and takes its place later.
 'use strict';
 
 const assert = require('node:assert');
@@ -67,10 +63,6 @@ class Job {
   isOffered = false;
   /** Whether a reader has passed its statement to the option `verbose`. */
   wasLogged = false;
-  /** Whether a call that may write was made earlier in its turn of the event loop. */
-  followsWrite = false;
-  /** Whether its session's transaction had a write lock before its current request. */
-  hadWriteLock = false;
   offeredAt = 0;
   placedAt = 0;
   /** @type {Entry<Job> | null} */
@@ -114,12 +106,8 @@ class Scheduler {
   #barriers = new List();
   /** @type {List<Job>} The reads that have not started. */
   #offers = new List();
-  /** @type {List<Job>} The same, for those with `followsWrite`. */
-  #offersAfterWrites = new List();
   /** @type {Job[]} The reads that have started. */
   #reading = [];
-  /** @type {Set<Job>} The reads that a transaction keeps from being offered. */
-  #deferred = new Set();
   /** @type {Set<Job>} The unfinished jobs that may open a shared transaction. */
   #begins = new Set();
   /** @type {Set<Job>} The jobs in the line whose SQL may change the schema. */
@@ -127,9 +115,7 @@ class Scheduler {
   /** How many jobs in the line are not known to be reads. */
   #writeCount = 0;
   #clock = 0;
-  #turnHasWrite = false;
   #isDispatching = false;
-  snapshotReads = false;
 
   /** @param {Connection} main */
   constructor(main) {
@@ -154,21 +140,6 @@ class Scheduler {
     return false;
   }
 
-  /** A transaction that has written may also wait for a lock, but reads must see its changes. */
-  get #readsPassTransactions() {
-    const { job } = this.#main;
-    return this.snapshotReads || (job !== null && job.isSlow && !job.hadWriteLock);
-  }
-
-  /** Keeps reads behind the caller's write until the current callback and its microtasks end. */
-  noteWrite() {
-    if (this.#turnHasWrite || this.snapshotReads) return;
-    const scope = this.#main.ownership.callerTransaction;
-    if (scope && !scope.isEnding) return;
-    this.#turnHasWrite = true;
-    queueMicrotask(() => process.nextTick(() => { this.#turnHasWrite = false; }));
-  }
-
   /**
    * @template T
    * @param {number} access @param {(session: Session) => Task<T>} newTask
@@ -178,8 +149,6 @@ class Scheduler {
   submit(access, newTask, signal, options = {}) {
     return new Promise((resolve, reject) => {
       const job = new Job(access, newTask, resolve, reject, options);
-      job.followsWrite = this.#turnHasWrite;
-      if (job.mayWrite) this.noteWrite();
       if (signal) job.stopListening = onAbort(signal, reason => this.cancel(job, reason));
       if (options.reader) options.reader.start(job);
       else this.#enter(job);
@@ -191,7 +160,6 @@ class Scheduler {
     const { ownership, readers, allowsManualTransactions } = this.#main;
     job.isOverdue = false;
     job.stopWaiting = null;
-    this.#deferred.delete(job);
     try {
       this.#main.checkOpen();
       if (job.access !== Access.CONTROL) ownership.checkNotRefused();
@@ -201,12 +169,8 @@ class Scheduler {
     }
     job.scope = ownership.callerTransaction;
     if (job.options.mayBegin && !job.scope && allowsManualTransactions) this.#begins.add(job);
-    const mayUseReader = !job.scope && !this.#begins.size && readers.max > 0 &&
-      (!job.followsWrite || ownership.callerMayStart);
-    if (job.access <= Access.UNKNOWN && !job.offeredAt && mayUseReader) {
-      if (ownership.callerMayStart || this.#readsPassTransactions) this.#offer(job);
-      else this.#deferred.add(job);
-    }
+    const mayUseReader = !job.scope && !this.#begins.size && readers.max > 0;
+    if (job.access <= Access.UNKNOWN && !job.offeredAt && mayUseReader) this.#offer(job);
     if (job.access === Access.CONTROL || ownership.callerMayStart) this.#place(job);
     else this.#awaitTransaction(job);
     this.#dispatch();
@@ -217,12 +181,7 @@ class Scheduler {
     assert(!job.offeredAt && !job.session);
     job.isOffered = true;
     job.offeredAt = ++this.#clock;
-    job.offer = this.#offersOf(job).add(job);
-  }
-
-  /** @param {Job} job */
-  #offersOf(job) {
-    return job.followsWrite ? this.#offersAfterWrites : this.#offers;
+    job.offer = this.#offers.add(job);
   }
 
   /** @param {Job} job */
@@ -251,7 +210,6 @@ class Scheduler {
   /** @param {Job} job */
   #leaveLine(job) {
     job.stopWaiting?.();
-    this.#deferred.delete(job);
     if (job.place && !job.isRead) this.#writeCount--;
     if (this.#schemaChanges.delete(job)) this.#main.schemaEpoch++;
     this.#line.remove(job.place);
@@ -263,7 +221,7 @@ class Scheduler {
   #withdraw(job) {
     const index = this.#reading.indexOf(job);
     if (index >= 0) this.#reading.splice(index, 1);
-    this.#offersOf(job).remove(job.offer);
+    this.#offers.remove(job.offer);
     job.isOffered = job.isSlow = false;
   }
 
@@ -279,9 +237,8 @@ class Scheduler {
 
   /** Returns the oldest offer that no barrier holds up. */
   #nextOffer() {
-    const job = this.#offers.first, follower = this.#offersAfterWrites.first;
+    const job = this.#offers.first;
     const limit = this.#barriers.first?.placedAt ?? Infinity;
-    if (follower && follower.offeredAt < Math.min(limit, job?.offeredAt ?? limit)) return follower;
     return job && (job.offeredAt < limit || this.#main.job?.isSlow) ? job : undefined;
   }
 
@@ -294,7 +251,7 @@ class Scheduler {
       return true;
     }
     if (this.#reading.length >= main.readers.max) return false;
-    this.#offersOf(job).remove(job.offer);
+    this.#offers.remove(job.offer);
     this.#reading.push(job);
     try {
       main.readers.findIdle().start(job);
@@ -319,10 +276,6 @@ class Scheduler {
   noteSlow(job) {
     job.isSlow = true;
     if (job.isOffered) this.#leaveLine(job);
-    if (this.#readsPassTransactions) {
-      for (const read of this.#deferred) this.#offer(read);
-      this.#deferred.clear();
-    }
     this.#dispatch();
   }
 

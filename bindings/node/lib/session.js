@@ -202,7 +202,7 @@ class Session {
     try {
       const step = job.context.runInAsyncScope(this.#step, this, job, failure);
       if (!step.done) {
-        job.hadWriteLock = native.submit(writer.end());
+        native.submit(writer.end());
         return;
       }
       outcome = step.value;

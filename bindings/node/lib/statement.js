@@ -32,7 +32,7 @@ const ALREADY_BOUND = 'This statement already has bound parameters';
  */
 function requestRows(session, plan, fetch, mode, values) {
   session.request(Op.query).int(plan.slot).int(fetch).int(DETAILS[mode] ?? 0)
-    .parameters(values, session.main.bindsBlobs);
+    .parameters(values);
 }
 
 /** Reads the reply to requestRows up to its rows. @param {Plan} plan @param {Mode} mode */
@@ -293,7 +293,7 @@ function* rowsTask(session, plan, mode, bigints, values) {
 /** @param {Session} session @param {Start} start @param {Mode} _mode @param {boolean} bigints */
 function* runTask(session, start, _mode, bigints) {
   const { plan, values } = yield* start(session);
-  yield session.request(Op.run).int(plan.slot).parameters(values, session.main.bindsBlobs);
+  yield session.request(Op.run).int(plan.slot).parameters(values);
   return readChanges(bigints);
 }
 
@@ -439,7 +439,7 @@ class Statement {
   /** @param {unknown[]} args */
   run(...args) {
     const values = this.#valuesFor(args, false), { slot } = this.#readyPlan();
-    this.#connection.request(Op.run).int(slot).parameters(values, this.#connection.bindsBlobs);
+    this.#connection.request(Op.run).int(slot).parameters(values);
     this.#connection.send();
     return readChanges(this.#bigints);
   }

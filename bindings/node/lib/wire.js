@@ -49,8 +49,6 @@ function checkParameter(value) {
 
 /** The arrays that are bound as vectors, in the order of `elements` in src/node_statement.c. */
 const VECTOR_ARRAYS = ['Float32Array', 'Float64Array', 'Float16Array', 'Int8Array'];
-/** Those that untyped_parameters binds as blobs. Other floats would give wrong distances. */
-const BLOB_ARRAYS = ['Float32Array', 'Int8Array'];
 const DIMENSIONS_MAX = 16000;
 const typedArrayPrototype = Object.getPrototypeOf(Uint8Array.prototype);
 
@@ -178,10 +176,10 @@ class Writer {
     this.value(value);
   }
 
-  /** @param {unknown} value @param {boolean} bindsBlobs */
-  #parameter(value, bindsBlobs) {
+  /** @param {unknown} value */
+  #parameter(value) {
     const element = elementOf(value);
-    if (element >= 0 && !(bindsBlobs && BLOB_ARRAYS.includes(VECTOR_ARRAYS[element]))) {
+    if (element >= 0) {
       this.#withType(VECTOR, element, value);
     } else if (typeof value === 'boolean') {
       this.#withType(TYPED, 'BOOLEAN', value ? '1' : '0');
@@ -196,10 +194,10 @@ class Writer {
 
   /**
    * Writes the parameters of a statement, with their types.
-   * @param {readonly unknown[]} values @param {boolean} bindsBlobs
+   * @param {readonly unknown[]} values
    */
-  parameters(values, bindsBlobs) {
-    for (let i = 0; i < values.length; i++) this.#parameter(values[i], bindsBlobs);
+  parameters(values) {
+    for (let i = 0; i < values.length; i++) this.#parameter(values[i]);
     return this;
   }
 }

@@ -210,18 +210,16 @@ static void end_background_request(struct addon *addon)
 static napi_value js_submit(napi_env env, napi_callback_info info)
 {
     struct link *link = receive_request(env, info);
-    napi_value result;
 
     if (!link) return NULL;
-    const bool has_write_lock = link_enter_background(link);
-
+    link_enter_background(link);
     if (!link_resume(link)) {
         link->is_busy = link->session.is_in_background = false;
         return fail(env, "cannot start a thread for an asynchronous query");
     }
     if (link->addon->background_requests++ == 0)
         (void)napi_ref_threadsafe_function(env, link->addon->on_message);
-    return napi_get_boolean(env, has_write_lock, &result) == napi_ok ? result : NULL;
+    return NULL;
 }
 
 static napi_value js_collect(napi_env env, napi_callback_info info)

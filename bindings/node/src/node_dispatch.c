@@ -9,7 +9,6 @@
 #include "services/messaging/queue/store/queue_watch.h"
 
 enum { OPERATIONS_MAX = 128 };
-enum { TXN_STATE_WRITE = 2 }; /* a result of sqlite3_txn_state */
 
 static const struct operation *operations[OPERATIONS_MAX];
 
@@ -153,14 +152,10 @@ const char *link_accept(struct link *link, sdb_slice message, struct wire_reader
     return NULL;
 }
 
-bool link_enter_background(struct link *link)
+void link_enter_background(struct link *link)
 {
-    const bool has_write_lock =
-        !link->session.is_reader && sqlite3_txn_state(link->session.db, NULL) == TXN_STATE_WRITE;
-
     session_publish(&link->session);
     link->session.is_in_background = true;
-    return has_write_lock;
 }
 
 bool link_is_on_stack(const struct link *link)

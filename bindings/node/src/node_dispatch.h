@@ -33,8 +33,8 @@ void links_close(struct link_table *table);
 
 /* Makes the rest of a message the link's request. Returns NULL, or why it cannot. */
 const char *link_accept(struct link *link, sdb_slice message, struct wire_reader *in);
-/* Marks that request as asynchronous. Returns whether the link already has a write lock. */
-bool link_enter_background(struct link *link);
+/* Marks that request as asynchronous. */
+void link_enter_background(struct link *link);
 /* Whether a synchronous request is running. */
 bool link_is_on_stack(const struct link *link);
 /* Completes the header of a message for JavaScript, which must not be short. */

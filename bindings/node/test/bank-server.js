@@ -9,8 +9,7 @@ const { setTimeout } = require('node:timers/promises');
 const express = require('express');
 const Database = require('sdb');
 
-const db = new Database(process.argv[2],
-  { timeout: 60000, manualTransactions: false, ...JSON.parse(process.argv[3]) });
+const db = new Database(process.argv[2], { timeout: 60000, manualTransactions: false });
 db.pragma('synchronous = OFF');
 const app = express(), stop = new AbortController(), running = new Set();
 const REJECTED = new Error('rejected');

@@ -46,7 +46,7 @@ function createApp(db, addRoutes = () => {}) {
 }
 
 if (require.main === module) {
-  const db = new Database(process.argv[2], { snapshotReads: true, timeout: 60000 });
+  const db = new Database(process.argv[2], { timeout: 60000 });
   db.pragma('synchronous = OFF');
   const server = createApp(db).listen(0, '127.0.0.1', () => process.send(server.address().port));
   process.once('disconnect', () => server.close().closeAllConnections());

@@ -3,7 +3,7 @@
 
 const { deepEqual, equal, rejects, throws } = require('node:assert/strict');
 const { test } = require('node:test');
-const { newPath, open } = require('./helpers');
+const { newPath, open, scalar } = require('./helpers');
 
 test('the option "dialect" is stored in the file', t => {
   const file = newPath();
@@ -35,3 +35,11 @@ for (const dialect of ['sqlite', 'standard']) {
     deepEqual([db.collectionNames(), books.drop()], [['my "books"'], true]);
   });
 }
+
+test('a text column keeps the zone of a bound date', t => {
+  const db = open(t, newPath(), { dialect: 'standard' }), at = new Date(Date.UTC(2024, 0, 31));
+  db.exec('CREATE TABLE t(at TEXT)');
+  db.prepare('INSERT INTO t VALUES (?)').run(at);
+  equal(new Date(scalar(db, 'SELECT at FROM t')).getTime(), at.getTime());
+  equal(scalar(db, "SELECT at LIKE '%Z' OR at LIKE '%+00%' FROM t"), 1);
+});

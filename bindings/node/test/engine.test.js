@@ -243,3 +243,12 @@ test('an exit closes the file, whatever is open', t => {
     equal(open(t, `${folder}/db`).keyspace('k', { text }).get('a'), 'kept');
   }
 });
+
+test('a stream gets the last of the writes that replace each other', t => {
+  const db = open(t, newPath()).exec('PRAGMA synchronous = FULL');
+  const keys = db.keyspace('k').put('first', ''), stream = db.changes();
+  db.runTransaction(() => {
+    for (let i = 0; i < 20000; i++) keys.put('key', 'a value long enough to cause a compaction');
+  });
+  equal([...stream].flatMap(part => part.changes).length, 1);
+});

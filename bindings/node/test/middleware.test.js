@@ -28,7 +28,7 @@ function createDatabase(t) {
 
 async function serve(t, addRoutes = () => {}, timeout = 60000) {
   const { other, stored } = createDatabase(t);
-  const db = open(t, other.name, { snapshotReads: true, timeout });
+  const db = open(t, other.name, { timeout });
   const server = createApp(db, (app, count) => addRoutes(app, count, db)).listen(0, '127.0.0.1');
   t.after(() => server.close().closeAllConnections());
   await once(server, 'listening');

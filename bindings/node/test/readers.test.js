@@ -38,7 +38,10 @@ test('unawaited calls see exactly the earlier writes, wherever they run', async 
     ];
     const insert = db.prepare('INSERT INTO t VALUES (?)');
     // A synchronous call would be refused during a transaction.
-    for (const write of [a => insert.run(a), a => db.transactionAsync(() => insert.runAsync(a))]) {
+    const writes = [a => insert.run(a)];
+    // Only without readers does a read wait for a transaction.
+    if (!readers) writes.push(a => db.transactionAsync(() => insert.runAsync(a)));
+    for (const write of writes) {
       const mix = [...calls, () => random(4) || write(++made.t)];
       await Promise.all(Array.from({ length: 200 }, () => mix[random(mix.length)]()));
     }
@@ -76,7 +79,7 @@ test('a write waits for a read whose planning is slow', async t => {
 });
 
 test('a read keeps its place behind a transaction that outlasts the timeout', async t => {
-  const db = openTable(t, { readers: 1, timeout: 1, snapshotReads: true });
+  const db = openTable(t, { readers: 1, timeout: 1 });
   const cancel = occupy(signal => db.prepare(ENDLESS).getAsync(signal));
   const held = db.transactionAsync(() => setTimeout(20)), read = count(db);
   await held;
@@ -94,14 +97,14 @@ test("a read passes transactions that wait for another connection's write lock",
     await occupy(signal => db.prepare(ENDLESS).getAsync(signal))();
     deepEqual([await count(db), await count(db)], [0, 0]); // before and during the wait
     other.exec('COMMIT');
-    await writes[0];
+    await Promise.all(writes);
     equal(await count(db), 2);
   }
 });
 
-test('a read stays behind a blocked write of its turn, and later reads pass both', async t => {
-  for (const [snapshotReads, earlier] of [[false, 0], [false, 1], [true, 0]]) {
-    const db = openTable(t, { snapshotReads }), other = open(t, db.name);
+test('a read passes a blocked write of its turn', async t => {
+  for (const earlier of [0, 1]) {
+    const db = openTable(t), other = open(t, db.name);
     const insert = () => db.execAsync('INSERT INTO t VALUES (1)');
     const nodes = async () => (await db.cypherAsync('MATCH (a:N) RETURN a')).length;
     db.cypher('CREATE (:M)');
@@ -117,25 +120,24 @@ test('a read stays behind a blocked write of its turn, and later reads pass both
       writes.push(write());
       await null;
       reads.push(read(db));
-      await (snapshotReads ? Promise.all(reads) : setImmediate());
-      equal(await read(db), 0);
+      deepEqual([...await Promise.all(reads), await read(db)], [0, 0, 0]);
       other.exec('COMMIT');
-      deepEqual(await Promise.all(reads), snapshotReads ? [0, 0] : [earlier + 1, earlier + 2]);
       await Promise.all(writes);
     }
   }
 });
 
-test('a read waits for a transaction that has written and needs a second lock', async t => {
+test('a read passes a transaction that has written and needs a second lock', async t => {
   const db = openTable(t), other = openTable(t);
   db.prepare('ATTACH ? AS other').run(other.name);
   other.exec('BEGIN IMMEDIATE');
-  const written = db.transactionAsync(() => Promise.all([
-    db.exec('INSERT INTO t VALUES (1)').execAsync('INSERT INTO other.t VALUES (1)'),
-    setTimeout(50).then(() => other.exec('COMMIT')),
-  ]), { mode: 'deferred' });
+  await db.transactionAsync(async () => {
+    const write = db.exec('INSERT INTO t VALUES (1)').execAsync('INSERT INTO other.t VALUES (1)');
+    equal(await db.outsideTransaction(() => count(db, 'main.t')), 0);
+    other.exec('COMMIT');
+    await write;
+  }, { mode: 'deferred' });
   equal(await count(db, 'main.t'), 1);
-  await written;
 });
 
 test('prepare() and opening a keyspace do not wait behind a read that does', async t => {
@@ -194,7 +196,7 @@ test('every model opens and reads behind a lock wait or a transaction', async t 
   other.bucket('files').put('a', 'data');
   other.cypher('CREATE ()');
   for (const isLocked of [true, false]) {
-    const db = open(t, other.name, { timeout: 2 ** 31 - 1, snapshotReads: !isLocked });
+    const db = open(t, other.name, { timeout: 2 ** 31 - 1 });
     if (isLocked) other.exec('BEGIN IMMEDIATE');
     const cancel = occupy(signal => isLocked ? db.execAsync('INSERT INTO t VALUES (1)', signal)
       : db.transactionAsync(() => db.execAsync(`INSERT INTO t VALUES (1); ${ENDLESS}`), { signal }),

@@ -55,8 +55,8 @@ function callsOn(db, other) {
   };
 }
 
-async function play(t, { steps, differs, timeout = 600000, readers = 8, snapshotReads = false }) {
-  const db = open(t, newPath(), { timeout, readers, snapshotReads });
+async function play(t, { steps, differs, timeout = 600000, readers = 8 }) {
+  const db = open(t, newPath(), { timeout, readers });
   db.exec(`CREATE TABLE t(n UNIQUE); CREATE TABLE hot AS SELECT 0 AS n;
     CREATE TEMP TABLE empty(n)`);
   const other = open(t, db.name, { timeout: 0 }), calls = callsOn(db, other);

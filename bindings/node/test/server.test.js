@@ -72,13 +72,13 @@ function checkTotals(db, requests) {
   equal(scalar(db, 'PRAGMA integrity_check'), 'ok');
 }
 
-async function runMix(t, options) {
+async function runMix(t) {
   const random = randomSource(t), setup = open(t).exec(`
     CREATE TABLE account(id INTEGER PRIMARY KEY, balance INTEGER);
     CREATE TABLE entry(id INTEGER, kind TEXT, amount INTEGER); CREATE INDEX entry_id ON entry(id);
     INSERT INTO account VALUES (1, 1000), (2, 0)`);
   setup.queue('jobs', { visibility: 600_000 });
-  const args = [setup.close().name, JSON.stringify(options)];
+  const args = [setup.close().name];
   cluster.setupPrimary({ exec: require.resolve('./bank-server'), args });
   const workers = [cluster.fork(), cluster.fork()], exits = workers.map(w => once(w, 'exit'));
   t.after(() => workers.forEach(worker => worker.process.kill()));
@@ -95,7 +95,4 @@ async function runMix(t, options) {
   checkTotals(open(t, setup.name), requests);
 }
 
-for (const snapshotReads of [false, true]) {
-  test(`no request harms another, and the totals match, with snapshotReads ${snapshotReads}`,
-    t => runMix(t, { snapshotReads }));
-}
+test('no request harms another, and the totals match', runMix);

@@ -35,37 +35,35 @@ test('another task waits or is refused, and never joins the transaction', async 
     () => db.runTransaction(() => {}), db.transaction(() => {}),
   ]) throws(call, /another task's transaction/);
   await rejects(db.execAsync('DROP TABLE t', AbortSignal.timeout(1)), { name: 'TimeoutError' });
-  const waiting = [add(db, 1), db.transactionAsync(() => add(db, 2)), rowsOf(db)];
-  await undo();
-  deepEqual((await Promise.all(waiting))[2], [1, 2]);
+  const waiting = [add(db, 1), db.transactionAsync(() => add(db, 2))];
+  await Promise.all([undo(), ...waiting]);
+  deepEqual(await rowsOf(db), [1, 2]);
 });
 
-test('with snapshotReads, a read passes a transaction and the calls behind it', async t => {
-  const db = open(t, openTable(t).name, { snapshotReads: true }), undo = await hold(db);
+test('a read passes a transaction and the calls behind it', async t => {
+  const db = openTable(t), undo = await hold(db);
   const waiting = [add(db, 1), db.transactionAsync(() => add(db, 2))];
   deepEqual(await rowsOf(db), []);
   await Promise.all([undo(), ...waiting]);
   deepEqual(await rowsOf(db), [1, 2]);
-  throws(() => open(t, db.name, { snapshotReads: 1 }), /snapshotReads/);
-  throws(() => open(t, db.name, { snapshotReads: true, readers: 0 }), /at least 1 reader/);
 });
 
-test('a task that is told of a row from inside a transaction finds it', async t => {
+test('a task that is told of a row from inside a transaction does not see it yet', async t => {
   const db = openTable(t), events = new EventEmitter();
   const read = once(events, 'added').then(() => rowsOf(db));
   await db.transactionAsync(async () => {
     await add(db, 1);
     events.emit('added');
-    await setTimeout(20);
+    deepEqual(await read, []);
   });
-  deepEqual(await read, [1]);
+  deepEqual(await rowsOf(db), [1]);
 });
 
 test('a wait ends with the timeout or the connection', async t => {
   const db = openTable(t, 5), undo = await hold(db);
   await rejects(add(db, 1), { code: 'SQLITE_BUSY' });
-  await rejects(rowsOf(db), { code: 'SQLITE_BUSY' });
-  const waiting = [add(db, 1), db.transactionAsync(() => {}), rowsOf(db), add(db, 2)];
+  deepEqual(await rowsOf(db), []);
+  const waiting = [add(db, 1), db.transactionAsync(() => {}), add(db, 2)];
   db.close();
   await Promise.all(waiting.map(promise => rejects(promise, /not open/)));
   await undo();
@@ -335,4 +333,17 @@ test('an abort or garbage collection ends a suspended iterator', async t => {
     await add(db, 2).catch(error => ok(/busy/.test(error.message)));
   }
   deepEqual(await rowsOf(db), [1, 2]);
+});
+
+test('forEach takes an async function unless a transaction would end before it', async t => {
+  const db = open(t), books = db.collection('books'), seen = [];
+  const visit = async ({ _id }) => seen.push(_id);
+  books.insertMany([{ _id: 1 }, { _id: 2 }]);
+  books.find().forEach(visit);
+  db.exec('BEGIN');
+  books.find().forEach(visit);
+  db.exec('COMMIT');
+  throws(() => db.runTransaction(() => books.find().forEach(visit)), /async function/);
+  await rejects(db.transactionAsync(async () => books.find().forEach(visit)), /async function/);
+  deepEqual(seen, [1, 2, 1, 2]);
 });

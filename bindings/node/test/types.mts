@@ -26,7 +26,7 @@ declare const unmatched:
   | Unmatched<Queue, Database.Queue> | Unmatched<DocumentCursor, Database.FindCursor<object>>;
 unmatched satisfies never;
 
-const db: Database.Database = new Database('app.sdb', { timeout: 100, snapshotReads: true });
+const db: Database.Database = new Database('app.sdb', { timeout: 100 });
 [Database(), new Named()] satisfies Database[];
 const select = db.prepare<number, { name: string }>('SELECT name FROM users WHERE id = ?');
 (await select.allAsync(1, AbortSignal.timeout(5)))[0].name satisfies string;
@@ -45,7 +45,7 @@ db.outsideTransaction(() => 1) satisfies number;
 for await (const { changes: [change] } of db.changes({ text: true })) {
   if (change.type === 'put') change.value satisfies string;
 }
-new Database('old.sdb', { compatibility: '0.3' }).backupIncremental('copy').commit satisfies number;
+new Database('app.sdb').backupIncremental('copy').commit satisfies number;
 (await db.backupIncrementalAsync('copy', { progress: s => s.doneBytes })).commit satisfies number;
 new SqliteError('', '').code satisfies string;
 process.on('warning', warning => (warning as Database.SdbWarning).code satisfies 'SDB_WARNING');

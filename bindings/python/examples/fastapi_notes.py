@@ -39,7 +39,7 @@ class Note(Point):
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
     path = os.environ.get("NOTES_DB", "notes.sdb")
-    async with sdb.asyncio.connect(path, snapshot_reads=True) as db:
+    async with sdb.asyncio.connect(path) as db:
         await db.executescript(SCHEMA)
         app.state.db, app.state.reviews = db, await db.queue("reviews")
         yield

@@ -14,7 +14,6 @@ import sdb
 
 from . import _native, _waiting
 from ._collection import DocumentCursor
-from ._errors import make_error
 from ._frames import is_frame
 from ._jobs import Job
 from ._readers import NEEDS_MAIN, Lease
@@ -45,12 +44,6 @@ def is_query(sql: object) -> bool:
 
 def _is_custom(row_factory: object) -> bool:
     return row_factory is not None and row_factory is not sdb.Row
-
-
-def check_row_factory(worker: Worker, job: Job, row_factory: object) -> None:
-    """Send a query to the main connection if its row factory may use `cursor.connection`."""
-    if _is_custom(row_factory) and job.lease and not worker.snapshot_reads:
-        raise make_error(NEEDS_MAIN, b"the row factory needs the main connection")
 
 
 def _rebind(target: Any, connection: sdb.Connection) -> Any:
@@ -259,7 +252,6 @@ class Cursor(Items):
 
     async def _call(self, name: str, /, *arguments: Any, **keywords: Any) -> Any:
         def execute(job: Job) -> Any:
-            check_row_factory(self._worker, job, self._target.row_factory)
             self._move(job)
             result = getattr(self._target, name)(*arguments, **keywords)
             return self if result is self._target else result
@@ -300,9 +292,9 @@ class Cursor(Items):
                         or not _is_custom(self._target.row_factory)):
                     raise
                 raise sdb.ProgrammingError(
-                    "with snapshot_reads, a row factory's cursor.connection is a reader, which "
-                    "cannot write or use temporary tables or registered functions: run the query "
-                    "in `async with db.transaction()`") from error
+                    "a row factory's cursor.connection is a reader, which cannot write or use "
+                    "temporary tables or registered functions: run the query in "
+                    "`async with db.transaction()`") from error
 
     def _take_last_row(self, count: int | None) -> bool:
         """Fetch a point lookup's row, which execute() has computed, without a thread switch."""

@@ -13,8 +13,7 @@ def connect(
     cached_statements: int = 128, uri: bool = False, *,
     autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
     file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
-    compatibility: str | None = None, backend: str = "auto", no_log: bool = False,
-    mmap_size: int = 0, **extra: Any,
+    backend: str = "auto", no_log: bool = False, mmap_size: int = 0, **extra: Any,
 ) -> Connection:
     """Open or create a database file, or ":memory:". The arguments are those of sqlite3.connect.
 
@@ -23,7 +22,6 @@ def connect(
     Without `file_access`, SQL cannot use COPY, read_csv or the other file functions.
     `key` is the passphrase or the 32-byte key of an encrypted database, and encrypts a new one.
     `dialect`, "sqlite" or "standard", is stored in the file. By default the file keeps its own.
-    `compatibility` keeps behaviors of an earlier release: "0.3", "0.4.0", or a list of names.
     `backend="posix"` makes no io_uring system call, for a sandbox that forbids them.
     `no_log` writes no log, for loads and caches: a crash loses the commits since the last
     checkpoint, and no other process can open the file.
@@ -41,7 +39,6 @@ def connect(
         ("file_access", file_access, True),
         ("key", key, None),
         ("dialect", dialect, None),
-        ("compatibility", compatibility, None),
         ("backend", backend, "auto"),
         ("no_log", no_log, False),
         ("mmap_size", mmap_size, 0),

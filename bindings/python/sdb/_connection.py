@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
-from . import _cypher, _ddl, _errors, _frame_names, _frames, _native, _provisional, _services
-from . import _storage, _tasks
+from . import _cypher, _ddl, _errors, _frame_names, _frames, _native, _provisional, _removed
+from . import _services, _storage, _tasks
 from ._blob import Blob
 from ._assignable import Assignable
 from ._bucket import Bucket
@@ -68,9 +68,10 @@ class Connection(Defining):
         cached_statements: int = 128, uri: bool = False, *,
         autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
         file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
-        compatibility: str | None = None, backend: str = "auto", no_log: bool = False,
-        mmap_size: int = 0,
+        backend: str = "auto", no_log: bool = False, mmap_size: int = 0,
+        compatibility: object = None,
     ) -> None:
+        _removed.check("compatibility", compatibility)
         if not isinstance(mmap_size, int) or not 0 <= mmap_size < 2**63:
             raise ValueError(f"mmap_size must be an integer from 0 to 2**63 - 1, got {mmap_size!r}")
         if backend not in ("auto", "io_uring", "posix"):
@@ -87,17 +88,12 @@ class Connection(Defining):
         )
         self.row_factory = None
         self.text_factory = str
-        self._legacy: frozenset[str] = frozenset()
-        self._binds_untyped = False
         try:
             if key is not None:
                 self._unlock(key)
             _native.check_archive(self)
             if mmap_size:
                 _services.read(self, f"PRAGMA mmap_size = {mmap_size:d}")
-            if compatibility is not None:
-                self._legacy = _services.set_compatibility(self, compatibility)
-                self._binds_untyped = "untyped_parameters" in self._legacy
             if dialect is not None and self.dialect != dialect:  # setting it is a write
                 _services.read(self, f"PRAGMA dialect = {dialect}")
         except BaseException:
@@ -226,13 +222,11 @@ class Connection(Defining):
         if (owner and owner is not self._owner and not self._is_managed
                 and all(scope.owner is not owner for scope in self._scopes) and owner.leave()):
             self._refuse_tasks_of(owner)
-        if self._writers and not (self._is_managed or "unscoped_blocks" in self._legacy):
+        if self._writers and not self._is_managed:
             self._writers.check_not_committed()
 
     def __enter__(self: C) -> C:
         self._keep_transaction_open()
-        if "unscoped_blocks" in self._legacy:
-            return self
         if self._writers:
             self._writers.forget_commits()  # they precede the block
         scope = _tasks.Scope(self._turns.opener)
@@ -289,8 +283,7 @@ class Connection(Defining):
     def _set_managed(self, is_managed: bool) -> None:
         """Record whether a framework will call commit() or rollback(), as `with db:` does."""
         self._is_managed = is_managed
-        self._joins_models = ("unscoped_blocks" not in self._legacy
-                              and (is_managed or bool(self._scopes)))
+        self._joins_models = is_managed or bool(self._scopes)
 
     def _is_joining(self) -> bool:
         """Return whether the caller's writes to all models belong in the implicit transaction."""
@@ -318,10 +311,9 @@ class Connection(Defining):
             return
         if not (is_explicit_begin or (self._writers and self._writers.has_just_added(task))):
             self._note_writer()
-        if task and "unscoped_blocks" not in self._legacy:
-            if (is_explicit_begin or "task_transactions" in self._legacy
-                    or (self._scopes and (scope := self._scope()) and scope.is_callers_task())):
-                self._owner = _tasks.Owner(task)
+        if task and (is_explicit_begin
+                     or (self._scopes and (scope := self._scope()) and scope.is_callers_task())):
+            self._owner = _tasks.Owner(task)
 
     def _note_writer(self) -> None:
         if self.in_transaction and not self._owner and _tasks.current_task():
@@ -332,8 +324,6 @@ class Connection(Defining):
     def _admit(self) -> None:
         """Refuse a call that must not use the connection now. See check_task in py_guard.c."""
         self._has_refused_tasks = False  # first, because another thread may be setting it
-        if "unscoped_blocks" in self._legacy:
-            return
         if self._rolled_back:
             self._has_refused_tasks = True
             _tasks.refuse_members(self._rolled_back)
@@ -350,9 +340,7 @@ class Connection(Defining):
         del self._owner  # unlike None, this lets the next task that writes claim the transaction
 
     def _check_control(self) -> None:
-        if self._owner and "unscoped_blocks" in self._legacy:
-            self._owner.admit()  # a savepoint in a stranger's block could be lost after its end
-        elif self._owner and not self._is_managed:
+        if self._owner and not self._is_managed:
             self._owner.check_control()
 
     # ---- transaction blocks ----
@@ -365,8 +353,7 @@ class Connection(Defining):
         changed. With `immediate`, the block takes the write lock first, and others wait.
         A nested block is a savepoint.
         """
-        return Block(lambda: self._transaction(serializable, immediate),
-                     "async_callbacks" in self._legacy)
+        return Block(lambda: self._transaction(serializable, immediate))
 
     @contextmanager
     def _transaction(self: C, serializable: bool, immediate: bool) -> Iterator[C]:
@@ -460,7 +447,7 @@ class Connection(Defining):
         and at least 5 attempts. A transaction that keeps losing gets priority over other writers,
         and from the fourth attempt on it also takes the write lock.
         """
-        checked = function if "async_callbacks" in self._legacy else _tasks.refusing_async(function)
+        checked = _tasks.refusing_async(function)
         with self._hold():
             self._join()
             retries = Retries(0 if self.in_transaction else timeout)  # a savepoint cannot retry
@@ -635,7 +622,7 @@ class Connection(Defining):
         Columns are matched by name. A missing table is created as a standard or STRICT table, and
         as a column table with `columnar`. Outside a transaction, the call commits.
         """
-        with _frames.reading(data, may_be_drained="drained_readers" in self._legacy) as stream:
+        with _frames.reading(data) as stream:
             return _native.arrow_insert(self, table, stream, create, columnar)
 
     # ---- the rest of sqlite3's interface ----

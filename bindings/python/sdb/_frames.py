@@ -124,10 +124,10 @@ def is_frame(data: object) -> bool:
 
 
 @contextmanager
-def reading(data: Any, may_be_drained: bool = False) -> Iterator[object]:
+def reading(data: Any) -> Iterator[object]:
     """Provide the capsule of an Arrow stream to a block that reads it to its end."""
     is_reader = _is_a(data, "pyarrow", "RecordBatchReader")
-    if is_reader and data in _used_readers and not may_be_drained:
+    if is_reader and data in _used_readers:
         raise ProgrammingError("this RecordBatchReader has already been read: use register() or "
                                "read_all() to query its rows more than once")
     try:

@@ -46,7 +46,6 @@ class _Clone(Connection):
     def __init__(self, original: Connection) -> None:
         self._init_state()
         _native.connection_clone(self, original)
-        self._legacy = original._legacy
         self.row_factory, self.text_factory = original.row_factory, str
         self.autocommit = True
 

@@ -23,7 +23,7 @@ class Job:
         "function", "place", "is_read", "lease", "is_bound", "opens", "closes", "is_last",
         "must_run", "context", "warnings", "result", "error", "outbox", "future", "connection",
         "line", "number", "queued_at", "is_cancelled", "is_running", "is_delayed", "waits_for_lock",
-        "is_done", "is_held",
+        "is_done",
     )
     future: asyncio.Future[None]
     connection: Connection
@@ -39,7 +39,6 @@ class Job:
         self.is_read = is_read  # it may be one: a reader refuses it otherwise
         self.lease: Lease | None = None
         self.is_bound = False  # to its lease, or without one to the main connection
-        self.is_held = False  # a read that waits in the line of the main connection
         self.opens: Scope | None = None
         self.closes: Scope | None = None
         self.is_last = False  # it closes the connection, after the reads before it

@@ -28,7 +28,6 @@ class Connection:
     _pooled_reservations: int
     _joins_models: bool
     _has_provisional: bool
-    _binds_untyped: bool
     _has_task_writers: bool
     _has_refused_tasks: bool
     _drops_until: int

@@ -15,7 +15,6 @@ class _Reader(Connection):
     def __init__(self, main: Connection) -> None:
         self._init_state()
         self._autocommit = True
-        self._legacy = main._legacy
         self.lock = threading.Lock()  # held during a call, since tasks can share a cursor
         _native.reader_open(self, main)
 

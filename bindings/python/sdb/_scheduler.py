@@ -4,22 +4,17 @@
 Calls start in their order, one at a time: reads on readers, and all others on the main connection.
 A call stops holding up the line when it reports a delay: a read that has its snapshot and much work
 left, or a call on the main connection that waits for a lock. An open transaction holds up the
-calls of other tasks, except for reads while its BEGIN waits for a lock, or with `snapshot_reads`.
-
-Without `snapshot_reads`, a read that is made together with a write is held: it waits in the line of
-the main connection, where later reads can pass it, and goes to a reader from the front of that.
+calls of other tasks, except for reads.
 
 The thread that ends a call starts the next one, so a busy event loop does not slow the line.
 """
 
-import asyncio
 import bisect
 import threading
 import time
 import weakref
 from collections import deque
 from collections.abc import Callable
-from contextlib import suppress
 from functools import partial
 from queue import SimpleQueue
 from typing import Any
@@ -57,17 +52,15 @@ def _insert(line: deque[Job], job: Job) -> None:
 class Scheduler:
     """One lock protects the lines, the scopes and the state of all jobs."""
 
-    def __init__(self, reads_max: int, is_shared: bool, snapshot_reads: bool) -> None:
+    def __init__(self, reads_max: int, is_shared: bool) -> None:
         self.root = self.holder = Scope()  # the holder is the innermost open scope
         self.main: Any = None  # until the first job has opened it
         self.readers: Readers | None = None
         self.is_closed = False
         self._is_shared = is_shared
         self._reads_max = reads_max
-        self._snapshot_reads = snapshot_reads
         self._lock = threading.Lock()
         self._count = 0
-        self._recent_write = 0  # the number of a write of this turn of the event loop or the last
         self._reads: deque[Job] = deque()
         self._fetches: deque[Job] = deque()  # of open iterators, which have their snapshots
         self._reading: set[Job] = set()
@@ -113,8 +106,6 @@ class Scheduler:
             if self._on_main and self._on_main.closes is scope:
                 return None  # a commit's wait for a lock has its own timeout
             waiting = [job for job in scope.parent.line if not job.must_run]
-            if scope.parent is self.root:
-                waiting += filter(self._follows_writes, self._reads)
             for job in sorted(waiting, key=lambda job: job.queued_at):
                 if (remaining := job.queued_at + timeout - time.monotonic()) > 0:
                     return remaining
@@ -123,11 +114,6 @@ class Scheduler:
                 self._fail(job, make_error(SQLITE_BUSY, b"database is locked: another task has a "
                                            b"transaction open on this connection"))
             return timeout
-
-    def _forget_write(self, number: int) -> None:
-        with self._lock:
-            if self._recent_write == number:
-                self._recent_write = 0
 
     # ---- under the lock ----
 
@@ -145,8 +131,7 @@ class Scheduler:
             job.line = self._fetches
             job.line.append(job)
         elif job.is_read and not job.is_bound and self.readers and scope is self.root:
-            job.is_held, job.queued_at = self._recent_write > 0, time.monotonic()
-            job.line = scope.line if job.is_held else self._reads
+            job.line = self._reads
             job.line.append(job)
         else:
             self._enqueue_on_main(job, scope)
@@ -160,31 +145,10 @@ class Scheduler:
             return
         job.queued_at = time.monotonic()
         _insert(scope.line, job)
-        if (scope is self.root and self.readers and not self._snapshot_reads
-                and job.outbox and not job.is_bound):
-            self._hold_reads_behind(job)
-
-    def _hold_reads_behind(self, write: Job) -> None:
-        """Hold reads until the loop's next turn, since wait_for() may start one a turn late."""
-        while self._reads and self._reads[-1].number > write.number:  # it was taken for a read
-            read = self._reads.pop()
-            read.is_held = True
-            _insert(self.root.line, read)
-        loop = write.future.get_loop()
-        soon = loop.call_soon if asyncio._get_running_loop() is loop else loop.call_soon_threadsafe
-        with suppress(RuntimeError):  # its loop is closed
-            soon(loop.call_soon, self._forget_write, write.number)
-            self._recent_write = write.number
 
     def _advance(self) -> None:
         line, running = self.holder.line, self._on_main
-        if line and line[0].is_held:
-            assert self.holder is self.root
-            may_write = running and (running.waits_for_lock or not running.is_delayed)
-            if not may_write and not self._follows_reads(line[0]):
-                line[0].is_held = False
-                _insert(self._reads, line.popleft())
-        elif line and not running and not self._follows_reads(line[0]):
+        if line and not running and not self._follows_reads(line[0]):
             job = self._on_main = line.popleft()
             job.line = None
             self.holder.has_written |= not job.is_read
@@ -202,14 +166,9 @@ class Scheduler:
             self._start_read(fetches.popleft())
 
     def _follows_writes(self, read: Job) -> bool:
-        """Return whether a read has to wait for an earlier write or transaction."""
+        """Return whether a read has to wait for an earlier write."""
         running, line = self._on_main, self.root.line
-        waits_for_lock = running and running.waits_for_lock
-        if self.holder is not self.root:
-            # After its BEGIN, a transaction may have written rows and told other tasks of them.
-            begins = running and running.opens and self.holder.parent is self.root
-            return not (self._snapshot_reads or (begins and waits_for_lock))
-        if waits_for_lock:
+        if self.holder is not self.root or (running and running.waits_for_lock):
             return False
         if running and not running.is_delayed and running.number < read.number:
             return True
@@ -320,8 +279,7 @@ class Scheduler:
         self.main = job.context.run(job.function, job)
         if not self._reads_max or type(self.main) is not Connection:  # a subclass may change calls
             return
-        if self._snapshot_reads or "ordered_reads" not in self.main._legacy:
-            self.readers = Readers(self.main)
+        self.readers = Readers(self.main)
 
     def _after_call(self) -> None:
         if self.main is None or not self._is_shared:

@@ -7,8 +7,6 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from . import _native
-from ._constants import SQLITE_ERROR
-from ._errors import DatabaseError
 
 if TYPE_CHECKING:
     from ._connection import Connection
@@ -22,22 +20,6 @@ def read(connection: "Connection", sql: str, *parameters: object) -> list[Any]:
             return _native.Cursor(connection).execute(sql, parameters).fetchall()
         finally:
             connection.text_factory = factory
-
-
-def set_compatibility(connection: "Connection", value: object) -> frozenset[str]:
-    """Set the option `compatibility`, and return the names of the behaviors that it selects."""
-    try:
-        read(connection, "PRAGMA compatibility = '" + str(value).replace("'", "''") + "'")
-        is_valid = isinstance(value, str)
-    except DatabaseError as error:
-        if getattr(error, "sqlite_errorcode", SQLITE_ERROR) != SQLITE_ERROR:
-            raise  # the fault is in the file, not in the value
-        is_valid = False
-    if not is_valid:
-        raise ValueError("compatibility must be '0.3' or '0.4' or '0.4.0', or a list of the names"
-                         f" in PRAGMA legacy_behaviors, got {value!r}")
-    rows = read(connection, "PRAGMA legacy_behaviors")
-    return frozenset(name.decode() for name, _, is_enabled in rows if is_enabled)
 
 
 def define(connection: "Connection", sql: str, *parameters: object) -> None:

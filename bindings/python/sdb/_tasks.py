@@ -194,9 +194,8 @@ def refusing_async(function: Callable[P, R]) -> Callable[P, R]:
 class Block(Generic[T]):
     """A context manager that can also decorate a synchronous function."""
 
-    def __init__(self, create: Callable[[], AbstractContextManager[T]], allows_async: bool) -> None:
+    def __init__(self, create: Callable[[], AbstractContextManager[T]]) -> None:
         self._create = create
-        self._allows_async = allows_async
         self._manager = create()
 
     def __enter__(self) -> T:
@@ -206,7 +205,7 @@ class Block(Generic[T]):
         self._manager.__exit__(*exception)
 
     def __call__(self, function: Callable[P, R]) -> Callable[P, R]:
-        checked = function if self._allows_async else refusing_async(function)
+        checked = refusing_async(function)
 
         @wraps(function)
         def run(*arguments: P.args, **keywords: P.kwargs) -> R:

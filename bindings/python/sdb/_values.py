@@ -262,33 +262,30 @@ class _NestedParameter:
         return text.replace("Infinity", "9e999") if kind == "REAL" else text
 
 
-def _adapt_buffer(view: memoryview, is_untyped: bool) -> Any:
-    """Without types, `int8` may stand for any bytes, but floats are never those of another size."""
+def _adapt_buffer(view: memoryview) -> Any:
     element = _ELEMENTS.get(view.format.lstrip("@=<"))
-    if not element or (is_untyped and element in ("float32", "int8")):
+    if not element:
         return view
     return (element, view.tobytes()) if 0 < view.nbytes <= _MAX_DIMENSIONS * view.itemsize else view
 
 
-def adapt_parameter(
-    value: Any, number: int, takes_nested: bool = False, is_untyped: bool = False
-) -> Any:
+def adapt_parameter(value: Any, number: int, takes_nested: bool = False) -> Any:
     """Return a value of one of SQLite's five types, or a pair: (type, text) or (element, bytes)."""
     value = _normalize(value)
     if takes_nested and isinstance(value, (list, tuple, dict)):
         nested = _NestedParameter(value, number)
         return nested.kind, nested.text
-    if isinstance(value, TypedText) and not is_untyped:
+    if isinstance(value, TypedText):
         return value.kind, value
-    if isinstance(value, Decimal) and not is_untyped:
+    if isinstance(value, Decimal):
         text = _decimal_text(value)
         if len(text.lstrip("-0").replace(".", "")) > _MAX_DIGITS:
             raise DataError(f"a DECIMAL has at most {_MAX_DIGITS} digits; round it, or bind a str")
         return "DECIMAL", text
     plain = _plain_value(value, number)
     if isinstance(plain, memoryview):
-        return _adapt_buffer(plain, is_untyped)
-    kind = None if plain is None or is_untyped else _type_of(value)
+        return _adapt_buffer(plain)
+    kind = None if plain is None else _type_of(value)
     return (kind, plain) if kind else plain
 
 

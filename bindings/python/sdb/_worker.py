@@ -48,13 +48,10 @@ class Worker:
     connection: Connection
     _outbox: Outbox
 
-    def __init__(
-        self, timeout: float, is_shared: bool, readers: int = 0, snapshot_reads: bool = False
-    ) -> None:
-        self._scheduler = Scheduler(readers, is_shared, snapshot_reads)
+    def __init__(self, timeout: float, is_shared: bool, readers: int = 0) -> None:
+        self._scheduler = Scheduler(readers, is_shared)
         self._root = self._scheduler.root
         self._timeout = timeout
-        self.snapshot_reads = snapshot_reads
         self._is_shared = is_shared  # otherwise a pool lends it to one task, as in DB-API
         self._loop: asyncio.AbstractEventLoop | None = None
         self._process = os.getpid()

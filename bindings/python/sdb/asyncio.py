@@ -15,11 +15,11 @@ from typing import Any, TypeVar
 
 import sdb
 
-from . import _frame_names, _tasks
+from . import _frame_names, _removed, _tasks
 from ._assignable import Assignable
 from ._async_archive import Archive, list_archive, open_archive, restore_archive
 from ._async_jobs import JobCall, JobRunner, Jobs
-from ._async_objects import Call, Cursor, Proxy, Queue, check_row_factory, is_query
+from ._async_objects import Call, Cursor, Proxy, Queue, is_query
 from ._connection import Path
 from ._jobs import Job
 from ._retries import Retries
@@ -65,7 +65,6 @@ class Connection(Proxy):
 
     def _cursor(self, create: Callable[[sdb.Connection], Any], is_read: bool) -> Call[Cursor]:
         def start(job: Job) -> Cursor:
-            check_row_factory(self._worker, job, job.connection.row_factory)
             return Cursor(self._worker, create(job.connection), job.lease)
 
         async def run() -> Cursor:
@@ -102,8 +101,8 @@ class Connection(Proxy):
     ) -> AsyncIterator["Connection"]:
         """Run an `async with` block as one transaction, as sdb.Connection.transaction() does.
 
-        Tasks that the block starts are inside it until it ends. Other tasks wait, but can read
-        if the connection has `snapshot_reads`.
+        Tasks that the block starts are inside it until it ends. Other tasks can read the latest
+        commit meanwhile, and their writes wait.
         """
         manager = self._target.transaction(serializable=serializable, immediate=immediate)
         async with self._worker.block(manager):
@@ -150,9 +149,9 @@ class Connection(Proxy):
 
 
 async def _open(
-    database: Path, timeout: float, readers: int, snapshot_reads: bool, options: dict[str, Any]
+    database: Path, timeout: float, readers: int, options: dict[str, Any]
 ) -> Connection:
-    worker = Worker(timeout, is_shared=True, readers=readers, snapshot_reads=snapshot_reads)
+    worker = Worker(timeout, is_shared=True, readers=readers)
     await worker.open(
         lambda: sdb.connect(database, timeout, autocommit=True, check_same_thread=False, **options)
     )
@@ -160,21 +159,16 @@ async def _open(
 
 
 def connect(
-    database: Path, timeout: float = 5.0, *, readers: int = 8, snapshot_reads: bool = False,
-    **options: Any
+    database: Path, timeout: float = 5.0, *, readers: int = 8, **options: Any
 ) -> Call[Connection]:
     """Open a database. Await the result, or use it in `async with`.
 
-    Up to `readers` reads run beside other calls. With 0, all calls run strictly in order.
-    With `snapshot_reads`, a read sees the latest commit instead of waiting for another task's
-    transaction. That is recommended for servers.
+    Up to `readers` reads run beside other calls. A read sees the latest commit, and does not wait
+    for another task's transaction. With 0 readers, all calls run strictly in order.
     The other options are those of sdb.connect(), without the ones for transactions and threads.
     """
     for name in options.keys() & {"autocommit", "check_same_thread", "isolation_level"}:
         raise TypeError(f"sdb.asyncio.connect() has no option {name}")
     readers = check_range("readers", readers, 0, 64)
-    if not isinstance(snapshot_reads, bool):
-        raise TypeError(f"snapshot_reads must be True or False, got {snapshot_reads!r}")
-    if snapshot_reads and not readers:
-        raise ValueError("snapshot_reads needs at least 1 reader, got readers=0")
-    return Call(_open(database, timeout, readers, snapshot_reads, options))
+    _removed.check("snapshot_reads", options.pop("snapshot_reads", True))
+    return Call(_open(database, timeout, readers, options))

@@ -231,7 +231,7 @@ class Dialect(SQLiteDialect_pysqlite):
         return pool.QueuePool if cls._is_url_file_db(url) else super().get_pool_class(url)
 
     def create_connect_args(self, url: Any) -> tuple[list[str], dict[str, Any]]:
-        names = ("backend", "compatibility", "dialect")
+        names = ("backend", "compatibility", "dialect")  # connect() refuses the removed option
         own = {name: url.query[name] for name in names if name in url.query}
         arguments, options = super().create_connect_args(url.difference_update_query(own))
         options.update(own)

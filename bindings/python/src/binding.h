@@ -120,7 +120,6 @@ typedef struct connection {
     struct resource *resources;
     PyObject *statements; /* the cache: SQL text to the capsule of a `struct statement` */
     int cache_size, detect_types, native_types, timeout_ms;
-    bool binds_untyped; /* the legacy behavior untyped_parameters */
     PyObject *row_factory, *text_factory;
 
     PyObject *begin;     /* the SQL that opens an implicit transaction, or None */

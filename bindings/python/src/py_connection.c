@@ -73,7 +73,6 @@ void connection_set_copy(Connection *self, const Connection *original, sqlite3 *
     self->detect_types = original->detect_types;
     self->native_types = original->native_types;
     self->timeout_ms = original->timeout_ms;
-    self->binds_untyped = original->binds_untyped;
     connection_set_database(self, db);
 }
 
@@ -407,7 +406,6 @@ static PyMemberDef connection_members[] = {
     {"_blocks", T_UINT, offsetof(Connection, blocks), 0, NULL},
     {"_pooled_reservations", T_UINT, offsetof(Connection, pooled_reservations), 0, NULL},
     {"_joins_models", T_BOOL, offsetof(Connection, joins_models), 0, NULL},
-    {"_binds_untyped", T_BOOL, offsetof(Connection, binds_untyped), 0, NULL},
     {"_has_provisional", T_BOOL, offsetof(Connection, has_provisional), 0, NULL},
     {"_has_task_writers", T_BOOL, offsetof(Connection, has_task_writers), 0, NULL},
     {"_has_refused_tasks", T_BOOL, offsetof(Connection, has_refused_tasks), 0, NULL},

@@ -121,7 +121,7 @@ static bool bind_adapted(Connection *c, sqlite3_stmt *stmt, int number, PyObject
     if (PyUnicode_CheckExact(value)) return bind_bytes(c, stmt, number, value);
     if (value == Py_None) {
         code = sqlite3_bind_null(stmt, number);
-    } else if (PyBool_Check(value) && !c->binds_untyped) {
+    } else if (PyBool_Check(value)) {
         return check_bound(c, sdb_stmt_bind_typed(bridge_stmt(stmt), (unsigned)number, "BOOLEAN",
                                                   value == Py_True ? "1" : "0", 1));
     } else if (PyLong_CheckExact(value) || PyLong_Check(value)) {
@@ -150,8 +150,8 @@ static bool bind_new(Connection *c, sqlite3_stmt *stmt, int number, PyObject *va
     bool ok;
 
     if (value && (module.adapts_base_types || !is_base_type(value)))
-        value = PyObject_CallFunction(module.adapt_parameter, "Niii", value, number,
-                                      sdb_stmt_is_standard(bridge_stmt(stmt)), c->binds_untyped);
+        value = PyObject_CallFunction(module.adapt_parameter, "Nii", value, number,
+                                      sdb_stmt_is_standard(bridge_stmt(stmt)));
     ok = value && bind_adapted(c, stmt, number, value);
     Py_XDECREF(value);
     return ok;

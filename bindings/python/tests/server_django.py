@@ -37,8 +37,7 @@ async def app(scope, receive, send):
     if scope["type"] != "lifespan":
         return await django_app(scope, receive, send)
     await receive()
-    snapshot_reads = os.environ["SNAPSHOT_READS"] == "True"
-    async with sdb.asyncio.connect("test.sdb", timeout=100, snapshot_reads=snapshot_reads) as db:
+    async with sdb.asyncio.connect("test.sdb", timeout=100) as db:
         await send({"type": "lifespan.startup.complete"})
         await receive()
         await asyncio.gather(*background)

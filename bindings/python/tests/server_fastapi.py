@@ -17,8 +17,7 @@ background = set()
 @asynccontextmanager
 async def lifespan(app):
     global db, mail
-    snapshot_reads = os.environ["SNAPSHOT_READS"] == "True"
-    async with sdb.asyncio.connect("test.sdb", timeout=100, snapshot_reads=snapshot_reads) as db:
+    async with sdb.asyncio.connect("test.sdb", timeout=100) as db:
         await db.execute("PRAGMA synchronous = OFF")
         mail = await db.queue("mail")
         yield

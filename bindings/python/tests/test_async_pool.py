@@ -38,10 +38,8 @@ STATEMENTS = [
 
 
 class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
-    snapshot_reads = False
-
     def open(self, timeout):
-        return sdb.asyncio.connect(self.path, timeout, snapshot_reads=self.snapshot_reads)
+        return sdb.asyncio.connect(self.path, timeout)
 
     async def asyncSetUp(self):
         asyncio.get_running_loop().set_debug(False)
@@ -110,16 +108,15 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                 await self.next_turns()
                 self.assertEqual(await self.rows(), [])
             await asyncio.gather(*writes)
-            self.assertEqual([(await calls)[1], await next_read],
-                             [[], []] if self.snapshot_reads else [earlier + [1], earlier + [1, 2]])
+            self.assertEqual([(await calls)[1], await next_read], [[], []])
 
     async def test_read_made_together_with_a_blocked_query_that_writes(self) -> None:
         with self.db.transaction(immediate=True):
             write = self.aio.execute("WITH v AS (SELECT 1) INSERT INTO t SELECT * FROM v")
             write, read = map(asyncio.create_task, [write, self.rows()])
-            await asyncio.wait([read], timeout=None if self.snapshot_reads else 0.05)
+            await asyncio.wait([read])
         await write
-        self.assertEqual(await read, [] if self.snapshot_reads else [1])
+        self.assertEqual(await read, [])
 
     async def test_row_factory_uses_its_connection(self) -> None:
         await self.aio.execute("CREATE TEMP TABLE u AS SELECT 5")
@@ -127,11 +124,9 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
         self.aio.row_factory = lambda c, row: sdb.Cursor(c.connection).execute(row[0]).fetchall()
         for sql in "FROM u", "SELECT five()", "INSERT INTO t VALUES (5) RETURNING n":
             for source in self.aio, await self.aio.cursor():
-                if self.snapshot_reads:
-                    with self.assertRaisesRegex(sdb.ProgrammingError, "row factory.*transaction"):
-                        await (await source.execute("SELECT ?", [sql])).fetchone()
-                block = self.aio.transaction() if self.snapshot_reads else contextlib.nullcontext()
-                async with block:
+                with self.assertRaisesRegex(sdb.ProgrammingError, "row factory.*transaction"):
+                    await (await source.execute("SELECT ?", [sql])).fetchone()
+                async with self.aio.transaction():
                     cursor = await source.execute("SELECT ?", [sql])
                     self.assertEqual(await cursor.fetchone(), [(5,)])
 
@@ -171,9 +166,9 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                     await self.cancel(await self.start_blocked_commit(sql))
                     commit = await self.start_blocked_commit(sql)
                     read = await self.start(self.rows())
-                    await asyncio.wait([read], timeout=None if self.snapshot_reads else 0.02)
+                    await asyncio.wait([read])
                 await commit
-                self.assertEqual(await read, [] if self.snapshot_reads else [1])
+                self.assertEqual(await read, [])
                 self.assertEqual(await self.rows(), [1])
 
     async def test_calls_behind_a_commit_do_not_time_out(self) -> None:
@@ -207,19 +202,14 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                 read = await self.start(self.rows())
                 later = await self.start(self.insert(3))
             await self.aio.run_transaction(lambda db: self.insert(2))
-            if self.snapshot_reads:
-                await read
+            await read
         await later
-        self.assertEqual(await read, [] if self.snapshot_reads else [1, 2])
+        self.assertEqual(await read, [])
 
-    async def test_timeout_ends_only_a_read_that_waits_for_the_transaction(self):
+    async def test_read_beside_a_transaction_does_not_time_out(self):
         async with self.open(timeout=0) as self.aio, self.aio.transaction():
             with self.aio.outside_transaction():
-                if self.snapshot_reads:
-                    self.assertEqual(await self.rows(), [])
-                else:
-                    with self.assertRaisesRegex(sdb.OperationalError, "another task"):
-                        await self.rows()
+                self.assertEqual(await self.rows(), [])
 
     async def test_reads_among_transactions_see_whole_commits_in_order(self):
         async def call(n, kind):
@@ -240,7 +230,7 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                 if kinds[n] == "commit":
                     states.append(states[-1] + [n, n])
                 elif kinds[n] == "read":
-                    self.assertIn(rows, states if self.snapshot_reads else states[-1:], seed)
+                    self.assertIn(rows, states, seed)
             self.assertEqual(await self.rows(), states[-1], seed)
 
     async def test_calls_made_together_answer_like_one_connection(self):
@@ -266,8 +256,7 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
             script = [sql.format(n=chance.randrange(100), bit=chance.randrange(2))
                       for sql in chance.choices(STATEMENTS, k=80)]
             with contextlib.closing(sdb.connect(":memory:", autocommit=True)) as model:
-                async with sdb.asyncio.connect(":memory:", readers=seed % 4 + self.snapshot_reads,
-                                               snapshot_reads=self.snapshot_reads) as db:
+                async with sdb.asyncio.connect(":memory:", readers=seed % 5) as db:
                     prepare(model)
                     await db.run_sync(prepare)
                     for sql, result in zip(script, await asyncio.gather(*map(actual, script))):
@@ -430,10 +419,6 @@ class PoolTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                 os._exit(0)
             os.wait()"""))
 
-
-class SnapshotReadsPoolTest(PoolTest):
-    snapshot_reads = True
-
     async def test_every_model_is_read_beside_a_transaction(self):
         async def write(text):
             await (await db.keyspace("k")).put(text, text)
@@ -465,9 +450,5 @@ class SnapshotReadsPoolTest(PoolTest):
             self.assertEqual(await space.get("new"), b"new")
 
     def test_invalid_options_are_refused(self):
-        with self.assertRaisesRegex(TypeError, "True or False"):
-            sdb.asyncio.connect(self.path, snapshot_reads="no")
         with self.assertRaisesRegex(TypeError, "readers must be an integer"):
             sdb.asyncio.connect(self.path, readers="2")
-        with self.assertRaisesRegex(ValueError, "at least 1 reader"):
-            sdb.asyncio.connect(self.path, readers=0, snapshot_reads=True)

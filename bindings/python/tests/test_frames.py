@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+import pickle
 import warnings
 from datetime import date, datetime, timedelta
 from decimal import Decimal
@@ -168,3 +169,14 @@ class FrameTest(DatabaseTest):
         for at in moment, moment.to_datetime64():
             self.assertEqual(self.value("SELECT ? - ?", at, pandas.Timedelta(hours=3)),
                              datetime(2026, 1, 2))
+
+    @needs("pandas", "pyarrow")
+    def test_mixed_column_raises_the_exception_of_pyarrow(self):
+        import pandas
+        import pyarrow
+
+        frame = pandas.DataFrame({"n": [1, "a"]})
+        for kind in pyarrow.ArrowInvalid, sdb.DataError:
+            with self.assertRaisesRegex(kind, "one type") as caught:
+                self.db.insert_arrow("t", frame)
+            self.assertIsInstance(pickle.loads(pickle.dumps(caught.exception)), kind)

@@ -98,3 +98,11 @@ class ParameterTest(DatabaseTest):
         for number, (value, stored) in enumerate(TYPED):
             self.assertEqual(self.value("SELECT show(?)", value), repr(stored))
             self.assertEqual(self.value("SELECT nth(?)", number), stored)
+
+    def test_bound_values_keep_their_digits_and_zone(self) -> None:
+        at = datetime(2024, 1, 31, 23, 30, tzinfo=EAST)
+        db = self.connect(dialect="standard")
+        db.execute("CREATE TABLE t(price DECIMAL(8, 2), at TEXT)")
+        db.execute("INSERT INTO t VALUES (coalesce(?, 0), ?)", ["9.99", at])
+        self.assertEqual(db.execute("SELECT * FROM t").fetchall(),
+                         [(Decimal("9.99"), "2024-01-31 23:30:00+02:00")])

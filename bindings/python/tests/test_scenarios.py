@@ -116,10 +116,9 @@ class ScenarioTest(DatabaseTest):
         else:
             self.start(verb, name, *words)
 
-    async def play(self, rule, steps, differs=None, timeout=600_000, readers=8, snapshotReads=False):
+    async def play(self, rule, steps, differs=None, timeout=600_000, readers=8):
         self.db.executescript("CREATE TABLE t(n UNIQUE); CREATE TABLE hot AS SELECT 0 AS n")
-        db = await sdb.asyncio.connect(
-            self.path, timeout / 1000, readers=readers, snapshot_reads=snapshotReads)
+        db = await sdb.asyncio.connect(self.path, timeout / 1000, readers=readers)
         await db.executescript("PRAGMA synchronous = OFF; CREATE TEMP TABLE empty(n)")
         self.calls, self.tasks = Calls(db, self.connect(timeout=0, autocommit=True)), {}
         self.assertEqual(bool(differs), any(": " in step for step in steps))

@@ -39,7 +39,6 @@ def upload_size(number):
 
 
 class ServerCase(DatabaseTest):
-    snapshot_reads = False
     expected_errors = ()  # parts of the last lines of the tracebacks that the server may log
 
     @contextlib.contextmanager
@@ -53,8 +52,7 @@ class ServerCase(DatabaseTest):
                  "--worker-class=uvicorn.workers.UvicornWorker", "--keep-alive=300", "--timeout=0",
                  "--pythonpath", os.path.dirname(os.path.abspath(__file__)),
                  f"--bind=fd://{listener.fileno()}", application],
-                cwd=self.folder, pass_fds=[listener.fileno()], stderr=log,
-                env={**os.environ, "SNAPSHOT_READS": str(self.snapshot_reads)})
+                cwd=self.folder, pass_fds=[listener.fileno()], stderr=log)
             listener.close()
             try:
                 yield
@@ -126,7 +124,3 @@ class ServerTest(ServerCase):
     @needs("django", "uvicorn", "gunicorn")
     def test_django(self):
         self.check("server_django")
-
-
-class SnapshotReadsServerTest(ServerTest):
-    snapshot_reads = True

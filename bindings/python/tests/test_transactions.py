@@ -196,3 +196,25 @@ class TransactionTest(DatabaseTest):
         self.db.set_progress_handler(lambda: in_threads(1, lambda _: self.db.interrupt())[0], 9999)
         with self.assertRaisesRegex(sdb.OperationalError, "interrupted"):
             self.value(ENDLESS + "SELECT count(*) FROM n")
+
+
+class CommitTest(DatabaseTest):
+    def test_stream_gets_the_last_of_the_writes_that_replace_each_other(self) -> None:
+        keys = self.db.keyspace("k")
+        stream = self.db.changes("k", wait=0)
+        self.db.execute("PRAGMA synchronous = FULL")
+        self.db.execute("BEGIN")
+        for _ in range(20000):
+            keys["key"] = "a value long enough to cause a compaction of the writes"
+        self.db.commit()
+        self.assertEqual(sum(len(commit.changes) for commit in stream), 1)
+
+    def test_commit_to_a_dropped_keyspace_or_table_is_a_conflict(self) -> None:
+        self.db.execute("CREATE TABLE t(a)")
+        db = self.connect()
+        for drop in lambda: self.db.keyspace("k").drop(), lambda: self.db.execute("DROP TABLE t"):
+            keys = db.keyspace("k")
+            with self.assertRaises(sdb.ConflictError), db.transaction():
+                keys["key"] = ""
+                db.execute("INSERT INTO t VALUES (1)")
+                drop()

@@ -44,12 +44,12 @@ class WarningTest(DatabaseTest):
         with self.warns():
             self.assertEqual(self.db.execute(self.query).fetchall(), [(1,)])
 
-    def test_no_setting_hides_the_exception_of_a_dump(self):
-        script = """PRAGMA compatibility = 'fewer_warnings'; PRAGMA foreign_keys = OFF; BEGIN;
+    def test_exception_of_a_dump_warns(self):
+        script = """PRAGMA foreign_keys = OFF; BEGIN;
             CREATE TABLE t(at TIMESTAMP PRIMARY KEY) STRICT;
             INSERT INTO t VALUES ('2024-01-01 10:00:00');
             INSERT INTO t VALUES ('2024-01-01 10:00:00.000'); COMMIT"""
-        with self.warns("two rows are equal"):
+        with self.warns("two rows are equal", '"NA"'):
             self.db.executescript(f"{script}; {self.query}")
 
     def test_a_pattern_finds_new_files(self):
@@ -148,17 +148,13 @@ class WarningTest(DatabaseTest):
         self.db.execute("PRAGMA dialect = standard")
         first = pyarrow.table({"n": [1], "d": [Decimal("1.5")], "e": [None]})
         self.db.insert_arrow("t", first)
-        self.db.execute("PRAGMA compatibility = 'strict_arrow_tables, empty_columns_as_text'")
-        self.db.insert_arrow("old", first)
-        for table in "t", "old":
-            self.db.insert_arrow(table, pyarrow.table({"n": [2.0], "e": [10115]}))
-            for name, value in {"n": 1.5, "d": Decimal("1.25")}.items():
-                with self.assertRaises(sdb.IntegrityError):
-                    self.db.insert_arrow(table, pyarrow.table({name: [value]}))
-        query = "SELECT t.e, old.e FROM t, old WHERE t.e = ? AND old.e = ?"
-        self.assertEqual(self.db.execute(query, ["10115"] * 2).fetchall(), [(10115, "10115")])
+        self.db.insert_arrow("t", pyarrow.table({"n": [2.0], "e": [10115]}))
+        for name, value in {"n": 1.5, "d": Decimal("1.25")}.items():
+            with self.assertRaises(sdb.IntegrityError):
+                self.db.insert_arrow("t", pyarrow.table({name: [value]}))
+        self.assertEqual(self.db.execute("SELECT e FROM t WHERE e = ?", ["10115"]).fetchall(),
+                         [(10115,)])
         self.db.execute("INSERT INTO t(n) VALUES (1.5)")
-        self.assertRaises(sdb.IntegrityError, self.db.execute, "INSERT INTO old(n) VALUES (1.5)")
 
     @needs("sqlalchemy")
     def test_sqlalchemy_warns_at_the_call(self):

@@ -185,12 +185,11 @@ class WasmAddon {
   /** @param {Buffer} [large] */
   submit(large) {
     const id = this.#linkOf(large);
-    const hasWriteLock = this.#run(this.#exports.accept, this.#send(large), 1) !== 0;
+    this.#run(this.#exports.accept, this.#send(large), 1);
     const job =
       { isRunning: false, isScheduled: false, mustDisconnect: false, callback: 0, answerSize: 0 };
     this.#jobs.set(id, job);
     this.#schedule(id, job, 0);
-    return hasWriteLock;
   }
 
   collect() {

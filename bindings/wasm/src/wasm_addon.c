@@ -143,7 +143,8 @@ int module_accept(uint32_t size, int is_asynchronous)
         link ? link_accept(link, (sdb_slice){incoming.data, size}, &in) : LINK_IS_CLOSED;
 
     if (refusal) return fail(refusal);
-    return is_asynchronous && link_enter_background(link);
+    if (is_asynchronous) link_enter_background(link);
+    return 0;
 }
 
 host_address module_serve(uint32_t id)
