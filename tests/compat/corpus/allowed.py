@@ -7,7 +7,7 @@ from pathlib import Path
 
 from comparison import Difference
 
-HEADING = re.compile(r"(sql|sqlite3|python|node), (\d{1,9}) steps?: (\S.*)")
+HEADING = re.compile(r"(sql|sqlite3|python|node), (\d{1,9}) (answer|plan)s?: (\S.*)")
 PATTERN = re.compile(r"(?:[^{}\s]|\{[^{}\s]*\})+")
 
 
@@ -23,13 +23,14 @@ class Entry:
     place: str
     language: str
     count: int
+    kind: str  # "answer", or "plan" for the same answer from more rows or bytes
     quote: str  # from the changelog
     patterns: dict[str, re.Pattern[str]] = field(default_factory=dict)
     used_patterns: set[str] = field(default_factory=set)
     steps: set[tuple[str, int]] = field(default_factory=set)
 
     def take(self, difference: Difference) -> bool:
-        if difference.is_only_slower:
+        if difference.is_only_slower != (self.kind == "plan"):
             return False
         used = {text for text, regex in self.patterns.items() if regex.fullmatch(difference.case)}
         if used:
@@ -52,7 +53,7 @@ def parse(text: str, changelog: str) -> list[Entry]:
         if not line.strip() or line.startswith("#"):
             continue
         if heading := HEADING.fullmatch(line):
-            entries.append(Entry(place, heading[1], int(heading[2]), heading[3]))
+            entries.append(Entry(place, heading[1], int(heading[2]), heading[3], heading[4]))
         elif entries and line.startswith("    ") and PATTERN.fullmatch(line[4:]):
             entries[-1].patterns[line[4:]] = compile_pattern(line[4:])
         else:

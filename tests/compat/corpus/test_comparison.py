@@ -9,7 +9,7 @@ from recording import Answer, Case, Script, Step
 from runners import defines_order, read_driver_answer
 
 ONE, TWO, FAILS = Answer("1"), Answer("2"), Answer("INVALID", "INVALID no")
-LIST = "sql, 1 step: One is now two.\n    s/{a,b}\n"
+LIST = "sql, 1 answer: One is now two.\n    s/{a,b}\n"
 CHANGELOG = "- One is now two. Subtract one.\n"
 
 
@@ -17,8 +17,8 @@ def answered(*answers):
     return [Script("s", [Case("s/a", [Step("SELECT", (), answer) for answer in answers])])]
 
 
-def unlisted(old, now):
-    entries = allowed.parse(LIST, CHANGELOG)
+def unlisted(old, now, kind="answer"):
+    entries = allowed.parse(LIST.replace("answer", kind), CHANGELOG)
     found = comparison.differences(answered(*old), answered(*now))
     return len(allowed.unlisted(entries, found)), len(entries[0].problems())
 
@@ -29,10 +29,12 @@ class Rules(unittest.TestCase):
                                        answered(ONE, TWO, FAILS, ONE))
         self.assertEqual([difference.number for difference in found], [1, 2, 3])
 
-    def test_a_lost_index_differs_and_cannot_be_listed(self):
+    def test_a_lost_index_differs_and_needs_an_entry_for_plans(self):
         search, scan = Answer("1", visited=1), Answer("1", visited=300)
         self.assertTrue(comparison.matches(scan, search))
         self.assertEqual(unlisted([search], [scan]), (1, 2))
+        self.assertEqual(unlisted([search], [scan], "plan"), (0, 0))
+        self.assertEqual(unlisted([ONE], [TWO], "plan"), (1, 2))
 
     def test_a_large_growth_of_bytes_read_differs(self):
         few, more, many = (Answer("1", bytes_read=size) for size in (100_000, 400_000, 4_000_000))
