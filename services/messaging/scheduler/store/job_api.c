@@ -67,7 +67,6 @@ static sdb_status schedule(struct job_store *store, void *context)
     job.must_save_settings = true;
     job.instance = sdb__random_seed();
     job.day_rule = CRON_LEADING_STAR;
-    job.stores_day_rule = sdb__job_depends_on_day_rule(&spec);
     job.manual_ms = job.scheduled_ms = job.attempt = job.lease_ms = 0;
     job.error = "";
     request->next_ms = next_run_ms(&job);

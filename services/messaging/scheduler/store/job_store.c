@@ -16,9 +16,9 @@
 #include "services/messaging/scheduler/store/job_spec.h"
 
 /*
- * A job has a later version only if it needs one, so that 0.2.0 can read all others. The second
- * also says that a job has CRON_LEADING_STAR. The third has the members of the first, and marks a
- * job with CRON_LONE_STAR. Such a job is older than headers.
+ * A job's version states its day rule. The second has CRON_LEADING_STAR. The third has
+ * CRON_LONE_STAR, and the members of the first, because such a job is older than headers. A job of
+ * the first version is only read, and its rule is inferred. Other records have the first version.
  */
 enum { FORMAT_VERSION = 1, HEADERS_VERSION = 2, LONE_STAR_VERSION = 3 };
 
@@ -349,15 +349,6 @@ sdb_status sdb__job_load(struct job_store *store, const char *name, struct store
     return infer_day_rule(store, out_job);
 }
 
-/* While a reader of the database lacks the third version, the rule goes on being inferred. */
-static uint8_t version_of_job(const struct stored_job *job, bool may_store_rule)
-{
-    if (job->day_rule == CRON_LEADING_STAR)
-        return *job->spec.headers || job->stores_day_rule ? HEADERS_VERSION : FORMAT_VERSION;
-    assert(!*job->spec.headers);
-    return may_store_rule ? LONE_STAR_VERSION : FORMAT_VERSION;
-}
-
 static sdb_slice index_key_of(const struct stored_job *job)
 {
     return (sdb_slice){job->index_key.bytes, job->index_key.size};
@@ -365,14 +356,12 @@ static sdb_slice index_key_of(const struct stored_job *job)
 
 sdb_status sdb__job_save(struct job_store *store, struct stored_job *job)
 {
-    bool may_store_rule = job->stores_day_rule;
+    const uint8_t version = job->day_rule == CRON_LONE_STAR ? LONE_STAR_VERSION : HEADERS_VERSION;
+    const uint64_t expiry_ms = job_has_ended(job) ? store->now_ms + job->spec.retention_ms : 0;
     struct job_key key;
 
-    if (job->day_rule != CRON_LEADING_STAR && !may_store_rule)
-        TRY(sdb__txn_try_feature(store->txn, FEATURE_JOB_DAY_RULE, &may_store_rule));
-    const uint8_t version = version_of_job(job, may_store_rule);
-    const uint64_t expiry_ms = job_has_ended(job) ? store->now_ms + job->spec.retention_ms : 0;
-
+    assert(version == HEADERS_VERSION || !*job->spec.headers);
+    if (version == LONE_STAR_VERSION) TRY(sdb__txn_need_feature(store->txn, FEATURE_JOB_DAY_RULE));
     TRY(save_settings(store, job, expiry_ms));
     TRY(delete_key(store, index_key_of(job)));
     make_index_key(job);

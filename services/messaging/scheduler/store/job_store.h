@@ -26,7 +26,7 @@ struct stored_job {
     uint64_t instance; /* random; changes with the definition */
     uint64_t is_paused;
     enum cron_day_rule day_rule;
-    bool stores_day_rule; /* otherwise it is inferred at each load */
+    bool stores_day_rule; /* its record does; otherwise it is inferred */
     uint64_t next_ms;   /* the first occurrence that has not begun */
     uint64_t manual_ms; /* when sdb_job_run_now was called */
 

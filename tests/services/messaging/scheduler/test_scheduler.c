@@ -448,14 +448,14 @@ START_TEST(stored_cron_job_keeps_the_days_of_its_release)
 }
 END_TEST
 
-/* Stores the job as 0.2.0 or 0.3.0 would, which do not record their rule. */
+/* Runs the job as 0.2.0 or 0.3.0 would. */
 static sdb_status run_as_release(struct job_store *store, void *context)
 {
     const enum cron_day_rule rule = *(const enum cron_day_rule *)context;
     struct stored_job job;
 
     OK(sdb__job_load(store, "j", &job));
-    job.stores_day_rule = false;
+    job.day_rule = CRON_LONE_STAR; /* its version has the members of version 1 */
     job.next_ms = 1;
     OK(sdb__job_advance(&job.spec, rule, job.spec.at_ms - 1, &job.next_ms));
     while (job.next_ms <= store->now_ms) {
@@ -464,6 +464,18 @@ static sdb_status run_as_release(struct job_store *store, void *context)
         OK(sdb__job_advance(&job.spec, rule, job.scheduled_ms, &job.next_ms));
     }
     return sdb__job_save(store, &job);
+}
+
+/* Those releases wrote version 1, which does not record the rule. */
+static void mark_as_version_1(void)
+{
+    sdb_keyspace *keyspace = kv_keyspace(db, JOB_KEYSPACE);
+    uint8_t record[256];
+    size_t size;
+
+    OK(sdb_get_copy(keyspace, TEXT("jj\0"), record, sizeof record, &size));
+    record[0] = 1;
+    OK(sdb_put(NULL, keyspace, TEXT("jj\0"), (sdb_slice){record, size}));
 }
 
 #define MIDNIGHT_OF_OCTOBER(day) (UINT64_C(3999974400000) + ((day) - 2) * JOB_DAY_MS)
@@ -483,6 +495,7 @@ START_TEST(history_shows_the_days_of_a_job_that_runs_often)
              .at_ms = MIDNIGHT_OF_OCTOBER(8), .misfire = SDB_JOB_MISFIRE_ALL);
     kv_clock_ms = MIDNIGHT_OF_OCTOBER(15) + JOB_DAY_MS / 2;
     OK(sdb__job_transact(db, NULL, SDB_TXN_WRITE, run_as_release, &rule));
+    mark_as_version_1();
     run_until(MIDNIGHT_OF_OCTOBER(30));
     EXPECT("SELECT DISTINCT * FROM log", _i ? "15 29" : "15 17 19 21 22 23 25 27 29");
 }
@@ -509,21 +522,20 @@ static unsigned stored_version(void)
     return record[0];
 }
 
-START_TEST(the_day_rule_is_stored_once_every_replica_reads_it)
+START_TEST(a_change_stores_the_day_rule_beside_the_previous_release)
 {
     const sdb_replication_options primary = {.size = sizeof primary, .is_primary = 1};
     sdb_replication *replication;
 
     OK(sdb_replication_open(db, &primary, &replication));
-    sdb__db_set_format_limit(db, READERS_REPLICAS, &(struct format_limit){FORMAT_LEVEL_0_3, "old"});
+    sdb__db_set_format_limit(db, READERS_REPLICAS,
+                             &(struct format_limit){FORMAT_LEVEL_OLDEST, "old"});
     OK(sdb_put(NULL, kv_keyspace(db, JOB_KEYSPACE), TEXT("jj\0"), STEPPED_JOB(OCTOBER_3, "\0")));
     query("SELECT job_pause('j')");
-    ck_assert_uint_eq(stored_version(), 1);
-    ck_assert_uint_lt(sdb__db_format_level_in_use(db), FORMAT_LEVEL_0_4);
-    sdb__db_set_format_limit(db, READERS_REPLICAS, NULL);
-    query("SELECT job_resume('j')");
     ck_assert_uint_eq(stored_version(), 3);
-    ck_assert_uint_eq(sdb__db_format_level_in_use(db), FORMAT_LEVEL_0_4);
+    OK(sdb_put(NULL, kv_keyspace(db, JOB_KEYSPACE), TEXT("jj\0"), STEPPED_JOB(OCTOBER_15, "\0")));
+    query("SELECT job_pause('j')");
+    ck_assert_uint_eq(stored_version(), 2);
     sdb_replication_close(replication);
 }
 END_TEST
@@ -677,7 +689,7 @@ int main(void)
     tcase_add_loop_test(jobs, stored_cron_job_keeps_the_days_of_its_release, 0, 4);
     tcase_add_loop_test(jobs, history_shows_the_days_of_a_job_that_runs_often, 0, 2);
     tcase_add_test(jobs, history_of_an_earlier_definition_does_not_change_the_days);
-    tcase_add_test(jobs, the_day_rule_is_stored_once_every_replica_reads_it);
+    tcase_add_test(jobs, a_change_stores_the_day_rule_beside_the_previous_release);
     tcase_add_test(jobs, jobs_locked_by_a_prepared_transaction_do_not_block_others);
     tcase_add_test(jobs, each_job_runs_once_after_a_power_cut_at_any_step);
     tcase_add_test(jobs, each_job_runs_once_after_any_allocation_fails);
