@@ -15,6 +15,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/text/removed_settings.h"
 #include "index/kv/core/cache_size.h"
 #include "services/core/log.h"
 #include "services/core/server_parts.h"
@@ -55,6 +56,8 @@ static const char *check_pragma(struct sql_connection *connection, const sdb_acc
 
     if (sdb__http_has_token(listing_pragmas, name) || is_ignored_pragma(connection, access))
         return NULL;
+    /* A removed pragma changes nothing, and its own error points to the changelog. */
+    if (sdb__removed_setting_check(name, NULL) != SDB_OK) return NULL;
     if (sdb__http_has_token("database_list", name))
         return connection->role < SDB_ROLE_ADMIN ? needs_admin : NULL;
     if (sdb__http_has_token("vacuum, wal_checkpoint", name)) {

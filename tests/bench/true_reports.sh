@@ -64,10 +64,10 @@ for engine in sdb sdb-lsm; do
 done
 bench --benchmarks=fillseq --mmap_read
 like "$status:$err" '0:*--mmap_read had no effect*' "a fill reads nothing through a mapping"
+bench --benchmarks=stats --mmap_read --use_direct_reads
+like "$status:$err" '0:*--mmap_read has no effect with --use_direct_reads*' "nor does direct I/O"
 bench --benchmarks=fillseq --mmap_read=maybe
 like "$status:$err" '2:*--mmap_read must be*' "an invalid value of --mmap_read is refused"
-bench --benchmarks=stats --mmap_read --use_direct_reads
-like "$status:$err" '0:*--mmap_read has no effect with --use_direct_reads*' "direct I/O maps nothing"
 
 bench --benchmarks=fillrandom,readheads --writes=200 --value_size=3 --threads=2 --reads=1
 like "$status:$out" '0:*readheads * 400 operations;' "readheads reads all entries in each thread"

@@ -413,7 +413,8 @@ static int define_plain(const struct copy *c, const struct object *table)
     done = text.failed ? tool_fail(c->tool, "out of memory")
                        : run(c, bytebuf_text(&text));
     /* A definition that is copied as it is has the same types. */
-    if (!done && strcmp(bytebuf_text(&text), table->sql) != 0) done = note_lost_types(c, table->name);
+    if (!done && strcmp(bytebuf_text(&text), table->sql) != 0)
+        done = note_lost_types(c, table->name);
     bytebuf_done(&text);
     return done;
 }

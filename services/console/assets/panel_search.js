@@ -110,7 +110,6 @@ function create(section) {
   const sort = setChoices(element("select"), [["", "relevance"], ["-date", "newest"]]);
   const suggestions = element("datalist", {id: "search-suggestions"});
   let timer;
-  let strictIndexes = [];
 
   const search = error.guard(async () => {
     const [parameters, asked] = [current(), location.search];
@@ -122,8 +121,8 @@ function create(section) {
     if (!parameters.has("q") || !index.value) return;
     parameters.delete("index");
     parameters.set("facet", facet.value);
-    // Only crawled pages have the default facets. Nodes of release 0.2 refuse this parameter.
-    if (strictIndexes.includes(index.value)) parameters.set("strict", "false");
+    // Only crawled pages have the default facets.
+    parameters.set("strict", "false");
     const reply = await getJson(`${pathOf(index.value)}/query?${parameters}`);
     if (asked === location.search) results.replaceChildren(...resultView(reply, index.value, go));
   });
@@ -143,7 +142,6 @@ function create(section) {
     if (section.hidden || !section.isConnected) return;
     const {indexes} = await getJson("v1/search");
     setChoices(index, indexes.map(({name}) => name));
-    strictIndexes = indexes.filter(({options}) => options?.strict).map(({name}) => name);
     manager.show(indexes);
     if (!indexes.length) manager.open = true;
     if (indexes.some(({crawl}) => crawl?.state === "running"))
