@@ -257,7 +257,8 @@ START_TEST(job_with_an_unknown_setting_waits)
     (void)sdb_sql_feature(sql, SDB_FEATURE_QUOTED_STRINGS, 0);
     ask("PRAGMA foreign_keys = ON; PRAGMA fp_digits = 17");
     schedule("SELECT seven(1)");
-    replace_settings("foreign_keys no_quoted_strings fp_digits=17 function=seven", "writable_schema");
+    replace_settings("foreign_keys no_quoted_strings fp_digits=17 function=seven",
+                     "writable_schema");
     work(define_seven, "seven");
     ck_assert_str_eq(ask(STATE), "scheduled 0");
     ck_assert_str_eq(report, "j 0 waiting for another runner: this release does not know the "
