@@ -19,6 +19,17 @@
 
 #include "engine/io/io.h"
 
+/*
+ * Raise SQL_SEMANTICS_VERSION when an SQL expression changes its result. Stored results are then
+ * migrated (docs/format/sql.md). Each version above SQL_SEMANTICS_NAMED has a bit, from 30 down.
+ */
+enum {
+    SQL_SEMANTICS_VERSION = 6,
+    SQL_SEMANTICS_NAMED = 6,
+    FEATURES_SQL_LATER_SEMANTICS =
+        INT32_MAX - (INT32_MAX >> (SQL_SEMANTICS_VERSION - SQL_SEMANTICS_NAMED))
+};
+
 enum {
     SUPERBLOCK_SIZE = 4096,
     SUPERBLOCK_SLOTS = 2,
@@ -54,7 +65,7 @@ enum {
                           FEATURE_SQL_TYPES | FEATURE_SQL_TIME_KEYS | FEATURE_SQL_GEOGRAPHY |
                           FEATURE_SQL_STANDARD | FEATURE_SQL_3_54 | FEATURE_SQL_CHUNKS |
                           FEATURE_SQL_SHAPES | FEATURE_COMPRESSED_VALUES |
-                          FEATURE_SQL_RECORDED_RESULTS,
+                          FEATURE_SQL_RECORDED_RESULTS | FEATURES_SQL_LATER_SEMANTICS,
     /* These describe the pages of one file, and applying a commit sets them where needed. */
     FILE_LOCAL_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
                           FEATURE_DENSE | FEATURE_LSM | FEATURE_PREPARED | FEATURE_ENCRYPTED |
@@ -66,6 +77,9 @@ enum {
     PAGE_SIZE_LEAST = 4096,
     PAGE_SIZE_MOST = 65536
 };
+
+_Static_assert(!(FEATURES_SQL_LATER_SEMANTICS & (2 * FEATURE_SQL_RECORDED_RESULTS - 1)),
+               "the bits of semantics versions must not reach the others");
 
 /* The log archive that a file remembers. Both strings end with a NUL, and are empty for none. */
 struct archive_link {

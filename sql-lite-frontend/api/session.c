@@ -36,7 +36,6 @@
 #include "sql-lite-frontend/plan/sample.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
 #include "sql-lite-frontend/pragma/settings.h"
-#include "sql-lite-frontend/legacy/schema/early_chunks.h"
 #include "sql-lite-frontend/schema/chunks.h"
 
 /* ---- the schema --------------------------------------------------------------------------- */
@@ -116,8 +115,6 @@ sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark)
 {
     struct orphan_sweep sweep = {sql->schema, database, sql->databases[database].db, mark};
 
-    /* Queries must work on a full disk. A later sweep or large value settles what is left. */
-    ASIDE(sdb__early_chunks_sweep(sweep.db, mark));
     if (is_swept(sql, database) || MUTANT(keyspace_of_nobody_stays)) return SDB_OK;
     TRY(sdb__schema_parse(sql->schema, NULL)); /* of a damaged one nothing is dropped */
     return sdb__sql_each_keyspace(sweep.db, drop_if_orphan, &sweep);
@@ -343,7 +340,7 @@ static void end(struct sdb_sql *sql)
     memset(sql->txns, 0, sizeof sql->txns);
     sql->last_changer = NULL;
     sql->defer_references = sql->is_explicit = false;
-    sql->migration.dump = (struct dump_state){0};
+    sql->dump = (struct dump_state){0};
     session_changed(sql);
     free_marks(sql, NULL);
     sdb__pending_undo(sql, (struct pending_mark){0});
@@ -434,7 +431,7 @@ sdb_status sdb__sql_run_begin(sdb_sql *sql)
 {
     TRY(session_check_process(sql));
     /* The statement reports the first, and has work to do before the transaction for the others. */
-    if (session_is_open(sql) || sql->blobs || !sql->schema || sql->schema->stale_entries)
+    if (session_is_open(sql) || sql->blobs || !sql->schema || sql->schema->outdated_entries)
         return sdb_sql_exec(sql, "BEGIN", NULL, NULL);
     if (!sql->running) session_begin_statement(sql);
     const struct priority_watch outer =

@@ -12,6 +12,7 @@
 #include "engine/base/clock.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/legacy/api/migrate.h"
+#include "sql-lite-frontend/api/reindex_statement.h"
 #include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/pragma/settings.h"
@@ -127,7 +128,7 @@ static APART sdb_status run_command(struct sdb_stmt *s)
     }
     if (!is_attachment(s) && s->is_ignored && s->is_planned) return SDB_OK;
     if (statement->kind == STATEMENT_COPY) return run_copy(s);
-    if (statement->kind == STATEMENT_REINDEX) return sdb__migrate_reindex(s->sql, statement);
+    if (statement->kind == STATEMENT_REINDEX) return sdb__reindex_run(s->sql, statement);
     if (statement->kind == STATEMENT_PRAGMA) TRY(sdb__session_set(s->sql, statement));
     else if (!is_attachment(s)) return control_transaction(s);
     const sdb_status status = begin_reading(s);

@@ -4,6 +4,7 @@
 
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/exec/inherited.h"
+#include "sql-lite-frontend/legacy/api/adopt.h"
 #include "sql-lite-frontend/legacy/api/migrate.h"
 #include "sql-lite-frontend/plan/plan.h"
 #include "sql-lite-frontend/types/type_param.h"
@@ -108,6 +109,17 @@ static sdb_status follow_schema(struct sdb_stmt *s)
                ? SDB_OK : reoptimize(s);
 }
 
+/* Plans again if outdated data turns out to be usable. `planned` is the status of the plan. */
+static sdb_status follow_adoption(struct sdb_stmt *s, sdb_status planned)
+{
+    bool has_adopted;
+
+    if (planned != SDB_OK && planned != SDB_INVALID) return planned;
+    TRY(sdb__adopt_for(s, s->run.txns, &has_adopted));
+    if (!has_adopted && planned == SDB_OK) return SDB_OK;
+    return s->language || planned != SDB_OK ? follow_schema(s) : reoptimize(s);
+}
+
 /* ---- the checks --------------------------------------------------------------------------- */
 
 static unsigned find_kind(const struct sdb_stmt *s)
@@ -129,7 +141,7 @@ static bool needs_review(const struct sdb_stmt *s)
     for (unsigned i = 0; i < s->run.param_count; i++)
         if (param_type_depends_on_value(&s->param_types[i])) return true;
     return s->language || s->inputs || planner->patterns || planner->probes ||
-           planner->retry.is_second_plan || migrate_concerns_plan(s);
+           planner->retry.is_second_plan;
 }
 
 static unsigned find_needs(const struct sdb_stmt *s)
@@ -141,7 +153,7 @@ static unsigned find_needs(const struct sdb_stmt *s)
     if (needs & (NEEDS_OTHER_WRITE | NEEDS_COMMAND) || needs_review(s)) needs |= NEEDS_REVIEW;
     if (sql->blobs) needs |= NEEDS_BLOBS;
     if (s->parse.statement->analyze) needs |= NEEDS_MEASURES;
-    if (migrate_concerns_start(s)) needs |= NEEDS_MIGRATION;
+    if (migration_is_due(sql) && !s->caller) needs |= NEEDS_MIGRATION;
     if (sql->pragmas.query_only) needs |= NEEDS_REFUSAL;
     if (sql->has_quota) needs |= NEEDS_QUOTA;
     if (!session_has_only_main(sql)) needs |= NEEDS_ALL_DATABASES;
@@ -160,8 +172,10 @@ sdb_status sdb__stmt_check_plan(struct sdb_stmt *s)
     const uint64_t process = process_version(); /* before the schema's version is read */
 
     s->checked_version = 0;
-    TRY(follow_schema(s));
-    TRY(migrate_for_plan(s, reoptimize));
+    sdb_status status = follow_schema(s);
+
+    if (s->sql->schema && s->sql->schema->outdated_entries) status = follow_adoption(s, status);
+    TRY(status);
     s->needs = find_needs(s);
     s->has_new_types = false;
     /* Planning may itself have changed a setting or the schema. */

@@ -33,10 +33,10 @@ enum stmt_need {
     /* Before its transactions. */
     NEEDS_BLOBS = 1 << 3,         /* open blobs may have unstored writes */
     NEEDS_MEASURES = 1 << 4,      /* EXPLAIN ANALYZE */
-    NEEDS_MIGRATION = 1 << 5,     /* the schema has entries in an old format */
+    NEEDS_MIGRATION = 1 << 5,     /* the schema has outdated entries */
     NEEDS_REFUSAL = 1 << 6,       /* PRAGMA query_only forbids it */
     /* In them. */
-    NEEDS_REVIEW = 1 << 7,        /* its plan depends on values, files or old results */
+    NEEDS_REVIEW = 1 << 7,        /* its plan depends on values or files */
     NEEDS_QUOTA = 1 << 8,         /* PRAGMA max_page_count limits it */
     NEEDS_ALL_DATABASES = 1 << 9  /* the connection has more than the main one */
 };

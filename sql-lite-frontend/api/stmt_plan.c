@@ -34,7 +34,6 @@ void sdb__stmt_unplan(struct sdb_stmt *s)
     s->arena = (struct arena){.allocator = s->sql->allocator};
     sdb__schema_free((struct schema *)s->planner.schema, s->sql->allocator);
     s->planner = (struct planner){0};
-    s->run.assumptions = NULL;
     if (!s->has_first_arena) s->inputs = NULL; /* otherwise they are the first plan's, and stay */
     s->changer = NULL;
     s->rows = s->databases = s->entries = NULL;
@@ -213,13 +212,11 @@ sdb_status sdb__stmt_plan(struct sdb_stmt *s)
     struct sdb_sql *sql = s->sql;
     const struct database_uses outer = sql->locking.planned;
     const unsigned unread = sdb__locking_unread(sql);
-    const bool outer_may_assume = sql->migration.may_assume;
     struct varying_literals *literals =
         s->may_be_cached && sdb__plans_want(sql, s->size) ? sdb__varying_mark(&s->parse) : NULL;
     sdb_status status;
 
     sql->locking.planned = (struct database_uses){0};
-    sql->migration.may_assume = !s->language;
     if (s->warnings && !s->inputs) sdb__warnings_clear(&s->warnings->planned);
     if (!sql->planning) sql->planning = s;
     status = plan_under_guard(s);
@@ -228,7 +225,6 @@ sdb_status sdb__stmt_plan(struct sdb_stmt *s)
     for (unsigned i = 0; i < s->run.param_count; i++) s->param_types[i].is_unbound = false;
     if (literals && status == SDB_OK && s->parse.limits)
         sdb__template_new(s, sdb__varying_settle(&s->parse, literals));
-    sql->migration.may_assume = outer_may_assume;
     s->uses = sql->locking.planned;
     sql->locking.planned = outer;
     sdb__locking_keep_unread(sql, unread);

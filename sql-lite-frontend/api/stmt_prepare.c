@@ -9,6 +9,7 @@
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/exec/stmt_warnings.h"
+#include "sql-lite-frontend/legacy/api/adopt.h"
 
 sdb_status sdb__stmt_set_text(struct sdb_stmt *s, const char *text, size_t size)
 {
@@ -36,6 +37,15 @@ static sdb_status presize_arena(struct arena *arena, size_t text_size)
     return SDB_OK;
 }
 
+static sdb_status plan_first(struct sdb_stmt *s)
+{
+    const sdb_status status = sdb__locking_plan(s);
+
+    if (status != SDB_INVALID || !s->sql->schema->outdated_entries || s->sql->depth) return status;
+    TRY(sdb__adopt_after_failure(s));
+    return sdb__stmt_replan(s);
+}
+
 static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, size_t *out_size)
 {
     struct sdb_sql *sql = s->sql;
@@ -57,7 +67,7 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
                        !s->parse.statement->analyze && !s->language && !s->is_untrusted &&
                        (s->parse.statement->kind == STATEMENT_SELECT || is_change(s));
     if (s->may_be_cached) sql_count(&sql->databases[DATABASE_MAIN].counters->plan_misses);
-    if (status == SDB_OK) status = sdb__locking_plan(s);
+    if (status == SDB_OK) status = plan_first(s);
     sql->wrong_at = s->parse.wrong_at == NOWHERE ? SDB_SQL_WHOLE : s->parse.wrong_at;
     return status;
 }

@@ -5,9 +5,8 @@
  * Vectorized operators load the relations of a join, partition the rows of a large grouping, and
  * compute a subquery in FROM for whole batches. Row operators may need less memory where nothing
  * can spill, and may not reach the row whose value does not convert. The new plan shares no state
- * with the failed one, and is used for one execution. It also avoids searching the NOCASE keys of
- * release 0.2.0, which fails for some texts with a NUL (exec/stored_key.h). Nor does it search by
- * x = ANY(list) or by a range on a materialized view, which compute their operands before any row.
+ * with the failed one, and is used for one execution. Nor does it search by x = ANY(list) or by a
+ * range on a materialized view, which compute their operands before any row.
  *
  * Invariant: a statement is retried at most once, and only if it has returned and written no row.
  */
@@ -18,8 +17,7 @@ bool sdb__stmt_should_retry(struct sdb_stmt *s, sdb_status status, uint64_t effe
     const struct planner *planner = &s->planner;
 
     if (!(status == SDB_LIMIT && planner->retry.holds_rows) &&
-        !(status == SDB_INVALID &&
-          (planner->retry.computes_ahead || planner->retry.searches_old_nocase)))
+        !(status == SDB_INVALID && planner->retry.computes_ahead))
         return false;
     assert(!planner->retry.is_second_plan);
     if (planner->retry.reads_pipe) return false;

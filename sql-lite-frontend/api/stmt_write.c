@@ -20,7 +20,7 @@
 #include "sql-lite-frontend/ddl/standardize.h"
 #include "sql-lite-frontend/dml/foreign_pending.h"
 #include "sql-lite-frontend/dml/quota.h"
-#include "sql-lite-frontend/legacy/api/migrate.h"
+#include "sql-lite-frontend/legacy/api/dump_write.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 
@@ -324,7 +324,7 @@ sdb_status sdb__stmt_write(struct sdb_stmt *s)
     if (SELDOM(s->needs & (NEEDS_REFUSAL | NEEDS_OTHER_WRITE))) TRY(prepare_write(s));
     s->failed = false;
     stmt_take_counters(s);
-    status = migrate_around(s, write_once);
+    status = SELDOM(sql->dump.mode != DUMP_NONE) ? sdb__dump_write(s, write_once) : write_once(s);
     if (SELDOM(status != SDB_OK) && is_alone) sdb__session_tell_rollback(sql);
     stmt_forget_txns(s);
     if (SELDOM(s->failed) && status == SDB_OK) status = SDB_CONSTRAINT;

@@ -23,8 +23,9 @@
 #include "sql-lite-frontend/ddl/column_types.h"
 #include "sql-lite-frontend/ddl/create_as.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
-#include "sql-lite-frontend/legacy/ddl/new_keys.h"
+#include "sql-lite-frontend/legacy/ddl/dump_index.h"
 #include "sql-lite-frontend/legacy/resolve/misread_times.h"
+#include "sql-lite-frontend/legacy/schema/outdated.h"
 #include "sql-lite-frontend/ddl/ddl_warnings.h"
 #include "sql-lite-frontend/ddl/index_checks.h"
 #include "sql-lite-frontend/ddl/rename.h"
@@ -32,7 +33,6 @@
 #include "sql-lite-frontend/dml/change_counters.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/dml/matview.h"
-#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
 #include "sql-lite-frontend/method/default_option.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
@@ -236,13 +236,22 @@ static sdb_status create_sequences(struct sdb_stmt *stmt, const struct definitio
     return sdb__ddl_sequences(stmt, d->database);
 }
 
+/* Requests the feature bit of a new key with a TIMESTAMP. `index` NULL: the primary key. */
+static sdb_status note_time_key(const struct sdb_stmt *stmt, int database,
+                                const struct table *table, const struct index *index)
+{
+    TRY(sdb__database_may_write(&stmt->sql->databases[database]));
+    return sdb__key_has_time(table, index)
+               ? sdb__txn_need_feature(stmt->run.txns[database], FEATURE_SQL_TIME_KEYS) : SDB_OK;
+}
+
 static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d)
 {
     struct parse own = {.arena = &stmt->arena};
     struct resolver r = {.p = &stmt->parse, .schema = stmt->sql->schema,
                          .guard = session_guard(stmt->sql)};
     struct table *table;
-    const char *text, *keys_text;
+    const char *text;
     size_t size;
     sdb_status status = sdb__ddl_judge_name(stmt->sql, d);
 
@@ -273,14 +282,13 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
         TRY(sdb__ddl_judge_column(stmt->sql, &table->columns[i]));
     TRY(sdb__collate_judge_table(stmt->sql->schema, table));
     table->text = text;
-    TRY(sdb__migrate_new_key(stmt->sql, d->database, table, NULL, &keys_text));
-    TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine, keys_text));
+    TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine, text));
+    TRY(note_time_key(stmt, d->database, table, NULL));
     if (counts_key(table))
         TRY(sdb__txn_need_feature(stmt->run.txns[d->database], FEATURE_SQL_KEYS));
     for (const struct index *i = table->indexes; i; i = i->next) {
-        TRY(sdb__migrate_new_key(stmt->sql, d->database, table, i, &keys_text));
-        TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine,
-                      keys_text));
+        TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine, text));
+        TRY(note_time_key(stmt, d->database, table, i));
     }
     if (table->autoincrement) TRY(sdb__ddl_sequences(stmt, d->database));
     if (table->spec) TRY(sdb__engine_create(stmt, d));
@@ -408,9 +416,9 @@ static sdb_status unsteady(const char *name, const char *where)
                 where, name);
 }
 
-/* Will the schema be able to read it? Also chooses the form of its keys. */
+/* Will the schema be able to read it? */
 static sdb_status judge_index(const struct sdb_stmt *stmt, const struct definition *d,
-                              const struct table *table, const char **out_keys_text)
+                              const struct table *table)
 {
     struct parse own = stmt->parse;
     struct table alone = *table;
@@ -420,7 +428,7 @@ static sdb_status judge_index(const struct sdb_stmt *stmt, const struct definiti
     TRY(sdb__index_define(&own, d, &alone, &index));
     TRY(sdb__collate_judge_key(stmt->sql->schema, index->parts, index->count));
     TRY(sdb__index_check_values(stmt->sql, table, index));
-    return sdb__migrate_new_key(stmt->sql, d->database, table, index, out_keys_text);
+    return note_time_key(stmt, d->database, table, index);
 }
 
 /* Appends a number to a generated name that is taken. */
@@ -460,7 +468,7 @@ static sdb_status create_view_index(struct sdb_stmt *stmt, const struct definiti
 static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d)
 {
     const struct table *table = sdb__schema_table(stmt->sql->schema, d->database, d->on);
-    const char *text, *name, *keys_text;
+    const char *text, *name;
     sdb_status status = sdb__ddl_judge_name(stmt->sql, d);
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
@@ -478,16 +486,16 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
         if (!sdb__expr_walk(i->expr, is_steady, stmt->sql))
             return unsteady(d->name, "index expressions");
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, d->keys.count));
-    TRY(judge_index(stmt, d, table, &keys_text));
+    TRY(judge_index(stmt, d, table));
     TRY(sdb__ddl_claim(stmt, table));
     if (d->method) return sdb__method_create(stmt, d, table->name);
     TRY(sdb__ddl_text(&stmt->parse, &text));
     name = table->name; /* the schema is read anew */
     TRY(keep_name(stmt, &name));
-    TRY(put_entry(stmt, d->database, "index", d->name, name, text, table->engine, keys_text));
+    TRY(put_entry(stmt, d->database, "index", d->name, name, text, table->engine, table->text));
     TRY(sdb__ddl_reload(stmt));
-    TRY(sdb__migrate_new_index(stmt, d));
-    return sdb__ddl_pass(stmt, STATEMENT_CREATE_INDEX, d->name, d->database, name);
+    status = sdb__ddl_pass(stmt, STATEMENT_CREATE_INDEX, d->name, d->database, name);
+    return status == SDB_CONSTRAINT ? sdb__dump_fill_index(stmt, d) : status;
 }
 
 /* ---- DROP --------------------------------------------------------------------------------- */
@@ -672,7 +680,6 @@ static sdb_status run_definition(struct sdb_stmt *stmt)
 sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
 {
     sdb__schema_log_clear(stmt->sql->schema);
-    if (stmt->parse.statement->kind == STATEMENT_ALTER_TABLE) sdb__migrate_note_alter(stmt->sql);
     TRY(run_definition(stmt));
     if (stmt->sql->schema->log.changes.size) TRY(sdb__ddl_reload(stmt));
     sdb__ddl_warn(stmt);

@@ -236,8 +236,13 @@ sdb_status sdb__method_check(struct run *run, const struct table *table)
 {
     if (table->spec) return check_one(run, (struct method_ref){.table = table});
     for (const struct index *index = table->indexes; index; index = index->next)
-        if (index->spec) TRY(check_one(run, (struct method_ref){.table = table, .index = index}));
+        if (index->spec && index->state != INDEX_STALE) TRY(sdb__method_check_index(run, index));
     return SDB_OK;
+}
+
+sdb_status sdb__method_check_index(struct run *run, const struct index *index)
+{
+    return check_one(run, (struct method_ref){.table = index->table, .index = index});
 }
 
 /* ---- table engines ------------------------------------------------------------------------ */

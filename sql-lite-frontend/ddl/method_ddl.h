@@ -21,6 +21,7 @@ SDB_MUST_USE sdb_status sdb__method_rename(struct sdb_stmt *stmt, const struct t
                                            const char *name);
 /* Runs the checks of a virtual table, or of the indexes of a row table. */
 SDB_MUST_USE sdb_status sdb__method_check(struct run *run, const struct table *table);
+SDB_MUST_USE sdb_status sdb__method_check_index(struct run *run, const struct index *index);
 /* Opens the instance of a table or index whose entry was just written. */
 SDB_MUST_USE sdb_status sdb__method_open_new(struct sdb_stmt *stmt, const struct definition *d,
                                              const struct method *method);

@@ -72,9 +72,7 @@ sdb_status sdb__ddl_reindex(struct sdb_sql *sql, const struct index *index)
     memcpy((void *)stmt->run.txns, (const void *)sql->txns, sizeof sql->txns);
     stmt->run.runs++;
     sql->depth++;
-    sql->migration.keeps_duplicates = true;
     status = build_again(stmt, index);
-    sql->migration.keeps_duplicates = false;
     sql->depth--;
     sql->last_changer = NULL;
     memset((void *)stmt->run.txns, 0, sizeof stmt->run.txns);

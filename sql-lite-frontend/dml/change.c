@@ -15,7 +15,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/method_write.h"
-#include "sql-lite-frontend/legacy/dml/migrate_write.h"
+#include "sql-lite-frontend/legacy/dml/outdated_write.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/dml/row_hook.h"
 #include "sql-lite-frontend/dml/change_counters.h"
@@ -604,7 +604,7 @@ sdb_status sdb__change_begin(struct changer *changer)
     const uint64_t rollbacks = sdb__txn_rollbacks(table_txn(run, table));
     bool again;
 
-    if (run->schema->stale_entries) TRY(sdb__migrate_for_change(changer));
+    if (run->schema->outdated_entries) TRY(sdb__outdated_admit_write(changer));
     if (table->rollbacks != rollbacks) run->sql->last_changer = NULL; /* through sdb/kv.h */
     table->rollbacks = rollbacks;
     again = take_turn(changer);

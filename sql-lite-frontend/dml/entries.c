@@ -7,14 +7,10 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/dml/entry_drift.h"
 #include "sql-lite-frontend/dml/method_write.h"
-#include "sql-lite-frontend/legacy/dml/migrate_write.h"
-#include "sql-lite-frontend/legacy/dml/old_time_key.h"
-#include "sql-lite-frontend/legacy/resolve/stale_results.h"
-#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
+#include "sql-lite-frontend/legacy/dml/equal_keys.h"
 #include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/schema/row_name.h"
 #include "sql-lite-frontend/schema/rowkey.h"
-#include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/exec/stored_key.h"
@@ -44,7 +40,6 @@ static sdb_status compute(struct writer *w, const struct index *index, struct co
     int64_t now = run->now_ms;
     sdb_status status;
 
-    if (w->keeps_old_results) TRY(sdb__results_check_row(w, index));
     run->now_ms = 0;
     status = sdb__code_value(code, &w->eval, out);
     if (status == SDB_OK && run->now_ms)
@@ -104,21 +99,6 @@ static sdb_status add_parts(struct writer *w, const struct index *index, const s
     return SDB_OK;
 }
 
-sdb_status sdb__entry_value(struct writer *w, const struct index *index, unsigned part,
-                            int64_t number, struct value *out)
-{
-    const int column = index->parts[part].column;
-    const struct value *value;
-
-    if (!index->parts[part].expr) {
-        *out = column == ROWID || column == w->table->rowid ? value_int(number) : w->row[column];
-        return SDB_OK;
-    }
-    TRY(compute(w, index, w->parts[number_of(w, index)][part], &value));
-    *out = *value;
-    return SDB_OK;
-}
-
 /* Builds the key in w->entry. *out_alone: the index is UNIQUE and no part is NULL. */
 static sdb_status make_key(struct writer *w, const struct index *index, const struct value *row,
                            int64_t number, bool *out_alone)
@@ -148,7 +128,7 @@ sdb_status sdb__entry_has(struct writer *w, const struct index *index, unsigned 
 {
     const struct value *value;
 
-    *out = writer_index_state(w, index) != INDEX_STALE &&
+    *out = index->state != INDEX_STALE &&
            !(w->eval.run->sql->is_converting && index_has_labels(index));
     if (!*out || !w->wheres[at]) return SDB_OK;
     TRY(compute(w, index, w->wheres[at], &value));
@@ -265,7 +245,7 @@ sdb_status sdb__entry_del(struct writer *w, const struct index *index, const str
     sdb_status status;
     bool alone, has;
 
-    if (writer_index_state(w, index) == INDEX_STALE) return SDB_OK;
+    if (index->state == INDEX_STALE) return SDB_OK;
     if (index->spec) return write_method_entry(w, index, CHANGE_DELETE, row, number);
     if (seeks_locators(w, index)) {
         status = sdb__drift_delete_located(w, index, drift_of(w, index), key);
@@ -330,14 +310,12 @@ sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t 
 
     *out = false;
     TRY(sdb__collate_judge_key(w->eval.run->sql->schema, index->parts, index->count));
-    if (writer_index_state(w, index) == INDEX_STALE)
-        return FAIL(SDB_INVALID, "UNIQUE index \"%s\" was built by an earlier release and cannot "
-                    "be enforced until it is rebuilt: run REINDEX", index->name);
+    if (index->state == INDEX_STALE)
+        return FAIL(SDB_INVALID, "UNIQUE index \"%s\" cannot be enforced until it is rebuilt: run "
+                    "REINDEX", index->name);
     TRY(sdb__entry_has(w, index, t->at, &has));
     if (has) TRY(make_key(w, index, w->row, number, &must_be_unique));
-    if (!must_be_unique || sdb__dump_relaxes_index(w, index)) return SDB_OK;
-    if (index_has_old_time_key(index))
-        return sdb__old_time_key_collides(w, index, number, own, out);
+    if (!must_be_unique) return SDB_OK;
     if (own.size) { /* a row that keeps its key adds no duplicate */
         sdb_slice ignored;
         sdb_status status;
@@ -361,9 +339,7 @@ sdb_status sdb__entry_find_equal(struct writer *w, const struct index *index, in
 
     *out_found = false;
     TRY(make_key(w, index, w->row, number, &must_be_unique));
-    if (!must_be_unique) return SDB_OK;
-    return index_has_old_time_key(index) ? sdb__old_time_key_find(w, index, number, own, out_found)
-                                         : find_duplicate(w, index, own, out_found);
+    return must_be_unique ? find_duplicate(w, index, own, out_found) : SDB_OK;
 }
 
 static sdb_status verify_no_duplicate(struct writer *w, const struct index *index, int64_t number)
@@ -392,9 +368,7 @@ sdb_status sdb__entry_verify(struct writer *w, const struct index *index, unsign
     TRY(sdb__entry_has(w, index, at, &has));
     if (!has) return SDB_OK;
     w->entries[at]++;
-    if (index->state == INDEX_DUPLICATES ||
-        (index->unique && index_has_old_time_key(index) && !index_is_stale(index)))
-        TRY(verify_no_duplicate(w, index, number));
+    if (index->state == INDEX_DUPLICATES) TRY(verify_no_duplicate(w, index, number));
     TRY(sdb__entry_key(w, index, w->row, number, &alone));
     if (!alone)
         TRY(sdb__buffer_append(w->eval.run->allocator, &w->entry, w->key.data, w->key.size));
@@ -477,7 +451,7 @@ sdb_status sdb__writer_verify(struct writer *w)
 
     TRY(sdb__writer_key(w, w->row, number, &w->key));
     if (checks_only_drift(w)) return verify_entries(w, number);
-    if (table_has_old_time_key(w->table)) TRY(sdb__old_time_key_verify(w));
+    if (w->table->has_exact_key) TRY(sdb__equal_key_verify(w));
     if (parts_have_labels(w->table->key, w->table->key_count))
         TRY(expect_key(w, w->table->keyspace, &w->key, w->table->name));
     for (unsigned i = 0; i < w->table->column_count; i++)

@@ -19,7 +19,6 @@
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_features.h"
-#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
 
 enum {
     RUN_STEPS = 8,   /* a cursor passes so many entries with equal results before it jumps */
@@ -289,7 +288,7 @@ static sdb_status ensure_locators(struct writer *w, const struct index *index, u
     struct buffer both = {0};
 
     TRY(has_marker(w, index, out_has));
-    if (*out_has || drift != DRIFT_BOTH || index_has_old_time_key(index)) return SDB_OK;
+    if (*out_has || drift != DRIFT_BOTH) return SDB_OK;
     TRY(sdb__txn_need_feature(writer_txn(w), FEATURE_SQL_RECORDED_RESULTS));
     *out_has = true;
     TRY(sdb__txn_claim(writer_txn(w), w->table->keyspace));

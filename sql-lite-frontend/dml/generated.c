@@ -11,17 +11,14 @@
  */
 #include <string.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/legacy/dml/migrate_write.h"
-#include "sql-lite-frontend/legacy/resolve/stale_results.h"
+#include "sql-lite-frontend/legacy/resolve/current_values.h"
 #include "sql-lite-frontend/dml/entry_drift.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/method/drift.h"
 #include "sql-lite-frontend/resolve/failed_values.h"
+#include "sql-lite-frontend/resolve/generated_value.h"
 #include "sql-lite-frontend/resolve/real_digits.h"
-#include "sql-lite-frontend/schema/column_note.h"
-#include "sql-lite-frontend/types/type_standard.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
 struct needing {
@@ -46,115 +43,6 @@ static bool look_for_missing(void *context, struct expr *x)
     return !n->missing;
 }
 
-/* Returns false at the date modifiers that depend on the process's time zone. */
-static bool ignores_time_zone(void *context, struct expr *x)
-{
-    static const char *const modifiers[] = {"localtime", "utc"};
-
-    (void)context;
-    if (x->kind != EXPR_VALUE || x->value.type != VALUE_TEXT) return true;
-    for (size_t i = 0; i < sizeof modifiers / sizeof *modifiers; i++)
-        if (x->value.size == strlen(modifiers[i]) &&
-            ascii_ncasecmp((const char *)x->value.data, modifiers[i], x->value.size) == 0)
-            return false;
-    return true;
-}
-
-static bool is_parent_key(const struct schema *schema, const struct table *table, int column)
-{
-    for (const struct table *t = schema->tables; t; t = t->next)
-        for (const struct reference *key = t->references; key; key = key->next) {
-            if (t->database != table->database || sdb__name_compare(key->parent, table->name) != 0)
-                continue;
-            for (const struct item *i = key->target.first; i; i = i->next)
-                if (sdb__table_column(table, i->name) == column) return true;
-        }
-    return false;
-}
-
-/*
- * A migration must not recompute a value that depends on where it was computed, nor a parent key:
- * its children would then belong to another row, or to none.
- */
-static bool survives_migration(const struct schema *schema, const struct table *table, int column)
-{
-    return !sdb__expr_walk(table->columns[column].generated, ignores_time_zone, NULL) ||
-           is_parent_key(schema, table, column);
-}
-
-static struct strict generated_type(struct resolver *r, struct select *over, const struct expr *x)
-{
-    struct expr *copy = sdb__expr_copy(r->p, x);
-    struct resolver aside = resolver_aside(r);
-    const char *alias = over->from.first->alias;
-
-    over->from.first->alias = NULL;
-    sdb__resolve_over(&aside, copy, over);
-    over->from.first->alias = alias;
-    return r->p->status == SDB_OK ? copy->strict : strict_of(STRICT_NONE);
-}
-
-struct code *sdb__writer_compile_rule(struct writer *w, struct resolver *r, struct select *over,
-                                      const struct expr *x)
-{
-    struct code *code;
-
-    r->has_digit_booleans = true;
-    code = sdb__writer_compile(w, r, over, x);
-    r->has_digit_booleans = false;
-    return code;
-}
-
-/* Compiles `x` as if the table's dates and timestamps were plain text. */
-static struct code *compile_without_times(struct writer *w, struct resolver *r, struct select *over,
-                                          const struct expr *x)
-{
-    struct source *source = over->from.first;
-    struct fact *typed = source->columns;
-    struct fact *plain = sdb__parse_array(r->p, source->column_count, sizeof *plain);
-    struct code *code;
-
-    if (!plain) return NULL;
-    for (unsigned i = 0; i < source->column_count; i++) {
-        plain[i] = typed[i];
-        if (plain[i].strict.type == STRICT_DATE || plain[i].strict.type == STRICT_TIMESTAMP)
-            plain[i].strict = strict_of(STRICT_TEXT);
-    }
-    source->columns = plain;
-    code = sdb__writer_compile_rule(w, r, over, x);
-    source->columns = typed;
-    return code;
-}
-
-static struct code *compile_generated(struct writer *w, struct resolver *r, struct select *over,
-                                      const struct column *column)
-{
-    struct expr *x = sdb__standard_cast_for(r->p, column->generated, column);
-    const bool has_no_type = column->affinity <= AFFINITY_BLOB;
-    struct strict type;
-
-    if (!has_no_type && (column->policy == POLICY_ROUND || !strict_is_number(column->strict)))
-        return sdb__writer_compile_rule(w, r, over, x);
-    type = generated_type(r, over, x);
-    /* `year INT AS (day + 0)` keeps SQLite's meaning, or the table would refuse every row. */
-    if (!has_no_type && strict_is_temporal(type)) return compile_without_times(w, r, over, x);
-    /* Exact arithmetic can have more places than the column, even where 15 digits would fit. */
-    if (type.type == STRICT_DECIMAL && type.flags == DECIMAL_COMPUTED &&
-        (column->strict.precision ? !type.precision || type.places > column->strict.places
-                                  : column->strict.type && column->strict.type <= STRICT_INTEGER))
-        x = sdb__expr_clone(r->p, &(struct expr){.kind = EXPR_CAST, .name = column->type,
-                                                 .affinity = column->affinity, .left = x,
-                                                 .at = x->at});
-    /* A column without a type would compare a decimal as text, so it gets a real. */
-    if (has_no_type &&
-        (type.flags == DECIMAL_COMPUTED || sdb__key_type(w->table, x).type == STRICT_DECIMAL ||
-         (type.type == STRICT_DECIMAL && !(type.flags & ~DECIMAL_UNDECIDED) &&
-          x->kind != EXPR_COLLATE)))
-        x = sdb__expr_clone(r->p, &(struct expr){.kind = EXPR_CAST, .affinity = AFFINITY_REAL,
-                                                 .left = x, .at = x->at});
-    return sdb__writer_compile_rule(w, r, over, x);
-}
-
 void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *over)
 {
     const struct table *table = w->table;
@@ -174,11 +62,10 @@ void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *ov
             (void)sdb__expr_walk(table->columns[i].generated, look_for_missing, &n);
             if (n.missing) continue;
             w->generated[w->generated_count].code =
-                compile_generated(w, r, over, &table->columns[i]);
+                sdb__writer_compile(w, sdb__resolve_generated(r, over, &table->columns[i]));
             w->generated[w->generated_count].is_kept =
-                table->is_stale && survives_migration(r->schema, table, (int)i);
+                w->planner->run->sql->is_migrating && sdb__column_keeps_values(r->schema, table, i);
             w->generated[w->generated_count].may_drift =
-                !table->is_stale &&
                 sdb__expr_may_drift(w->planner->run->sql, table->columns[i].generated);
             w->generated[w->generated_count++].column = (int)i;
         }
@@ -326,7 +213,7 @@ sdb_status sdb__writer_generate(struct writer *w)
             spread_changes(w, NULL, 0);
         }
     }
-    return w->keeps_old_results ? sdb__results_check_row(w, NULL) : SDB_OK;
+    return SDB_OK;
 }
 
 sdb_status sdb__writer_regenerate(struct writer *w, bool *out_changed)
@@ -339,10 +226,13 @@ sdb_status sdb__writer_regenerate(struct writer *w, bool *out_changed)
         struct value *stored = &w->row[g->column], fresh;
         const struct value *value;
 
-        run->now_ms = 0;
-        TRY(sdb__code_value(g->code, &w->eval, &value));
-        g->is_kept = g->is_kept || run->now_ms; /* a constant is evaluated only once */
         if (g->is_kept) continue;
+        run->now_ms = 0;
+        const sdb_status status = sdb__code_value(g->code, &w->eval, &value);
+
+        g->is_kept = run->now_ms; /* a constant is evaluated only once */
+        if (g->is_kept || status_is_failed_value(status)) continue;
+        TRY(status);
         fresh = *value;
         TRY(to_stored_form(w, column, &fresh));
         *out_changed = *out_changed || fresh.type != stored->type ||

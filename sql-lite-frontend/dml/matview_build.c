@@ -333,9 +333,7 @@ sdb_status sdb__matview_build_index(struct sdb_stmt *stmt, int database, const c
                             : matview_named(fill_index(host, index), view);
     if (status == SDB_OK && view->is_stale)
         status = sdb__schema_mark(db, txn, schema, database, view->id, INDEX_READY);
-    /* Now that its view is known, the entry gets the version that excludes earlier releases. */
-    if (status == SDB_OK)
-        status = sdb__schema_mark(db, txn, schema, database, index->id, INDEX_READY);
+    if (status == SDB_OK) status = sdb__txn_need_feature(txn, FEATURE_SQL_3_54);
     nested_free(host);
     return status;
 }

@@ -99,7 +99,7 @@ static sdb_status compare_with_query(sdb_stmt *host, const struct table *view,
 
 static sdb_status check_entries(sdb_stmt *host, const struct table *view, bool compares)
 {
-    const bool checks_indexes = view->indexes && !view->is_stale;
+    const bool checks_indexes = view->indexes && (compares || !view->is_stale);
     struct matview_query query;
     uint64_t stored = 0;
     sdb_status status;

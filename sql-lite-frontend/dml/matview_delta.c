@@ -26,7 +26,6 @@
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/exec/use_guard.h"
 #include "sql-lite-frontend/dml/matview_index.h"
-#include "sql-lite-frontend/legacy/exec/migrate_request.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/plan/select/plan_select.h"
@@ -354,20 +353,17 @@ static sdb_status find_records(struct writer *w, struct followed_view *v, bool *
 }
 
 /*
- * Sets v->is_recorded. A view that should record and does not is migrated. If the statement cannot
- * be restarted for that, the view is computed here, from the rows that are stored now.
+ * Sets v->is_recorded. A view that should record and does not, as when the program has replaced one
+ * of its functions, is computed again from the rows that are stored now.
  */
 static sdb_status prepare_records(struct writer *w, struct followed_view *v, bool *out_is_refilled)
 {
-    struct sdb_sql *sql = w->eval.run->sql;
     bool lacks_records;
 
     *out_is_refilled = false;
     if (!v->query.drift && !v->indexer->may_drift) return SDB_OK;
     TRY(find_records(w, v, &lacks_records));
     if (!lacks_records || v->cannot_record) return SDB_OK;
-    if (sdb__migrate_may_request(sql))
-        return sdb__migrate_request(sql, TABLE_MIGRATES, v->view, NULL);
     const sdb_status status =
         sdb__matview_start_recording(w->eval.run, w->planner->schema, v->view);
 

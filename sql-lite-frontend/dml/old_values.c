@@ -97,8 +97,8 @@ void sdb__change_plan_stand_ins(struct changer *c, const struct source *target)
     const unsigned count = w->table->column_count;
     bool *needs;
 
-    if (c->kind > STATEMENT_DELETE || c->is_view || w->table->spec || w->table->is_stale ||
-        w->old_rules || w->eval.run->sql->hooks.before_row)
+    if (c->kind > STATEMENT_DELETE || c->is_view || w->table->spec ||
+        w->eval.run->sql->hooks.before_row)
         return;
     needs = sdb__plan_alloc(w->planner, 2 * (size_t)count, sizeof *needs);
     if (!needs) return;

@@ -7,9 +7,9 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/method_write.h"
-#include "sql-lite-frontend/legacy/dml/migrate_write.h"
+#include "sql-lite-frontend/legacy/resolve/misread_times.h"
+#include "sql-lite-frontend/resolve/generated_value.h"
 #include "sql-lite-frontend/plan/select/plan_select.h"
-#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/plan/select/packed_values.h"
@@ -487,8 +487,7 @@ static void plan_kept_results(struct planner *planner, struct changer *c)
 {
     struct writer *w = c->writer;
 
-    if ((c->kind == STATEMENT_UPDATE || c->upsert_count) && !w->table->is_stale &&
-        (w->generated_count || w->drifts))
+    if ((c->kind == STATEMENT_UPDATE || c->upsert_count) && (w->generated_count || w->drifts))
         w->changes = sdb__plan_alloc(planner, w->table->column_count + 1, sizeof *w->changes);
 }
 
@@ -532,7 +531,8 @@ static void plan_standards(struct resolver *r, struct changer *c, struct select 
 
         if (needs_standard(c, i))
             w->standards[i] = sdb__writer_compile(
-                w, r, over, sdb__standard_cast_for(r->p, column->standard, column));
+                w, sdb__resolve_definition(r, over,
+                                           sdb__standard_cast_for(r->p, column->standard, column)));
     }
 }
 
@@ -593,7 +593,7 @@ static void narrow_target(struct planner *planner, struct changer *c, struct sou
         hide_other_indexes(planner, target, index);
     if (c->compares_results && planner->p->status == SDB_OK) target->table->checks = NULL;
     if (c->kind == STATEMENT_WIDEN) target->not_indexed = true; /* indexes may be stale */
-    target->reads_stored = !c->compares_results || !index;
+    target->reads_stored = true;
 }
 
 static bool may_clear_table(const struct planner *planner, const struct changer *c,
@@ -642,7 +642,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     narrow_target(planner, c, change->table, statement->name);
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
     if (!c->writer) return NULL;
-    sdb__migrate_plan_change(c, r, over);
+    if (c->kind < STATEMENT_DELETE) sdb__misread_times_warn(r->p, r->schema, c->writer->table);
     c->earlier = planner->changers;
     planner->changers = c;
     c->is_direct = c->kind > STATEMENT_DELETE;

@@ -152,7 +152,6 @@ sdb_status sdb__writer_validate(struct writer *w, bool *out_skip)
 {
     *out_skip = false;
     return w->generated_count || w->type_checks || w->table->checks ||
-                   w->eval.run->sql->pragmas.real_digits || w->keeps_old_results ||
-                   !has_final_values(w)
+                   w->eval.run->sql->pragmas.real_digits || !has_final_values(w)
                ? convert_and_check(w, out_skip) : SDB_OK;
 }

@@ -19,9 +19,9 @@
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/blob_value.h"
 #include "sql-lite-frontend/exec/compile/compile.h"
-#include "sql-lite-frontend/legacy/dml/old_time_key.h"
-#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
+#include "sql-lite-frontend/legacy/dml/equal_keys.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/resolve/generated_value.h"
 #include "sql-lite-frontend/resolve/schema_trust.h"
 #include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/rowkey.h"
@@ -31,21 +31,12 @@
 
 /* ---- making one --------------------------------------------------------------------------- */
 
-struct code *sdb__writer_compile(struct writer *w, struct resolver *r, struct select *over,
-                                 const struct expr *x)
+struct code *sdb__writer_compile(struct writer *w, struct expr *x)
 {
     const struct scope scope = {w->bindings, w->width, NULL};
-    struct expr *copy = sdb__expr_copy(r->p, x);
-    struct resolver aside = resolver_aside(r);
-    const char *alias = over->from.first->alias;
     struct code *code = NULL;
 
-    over->from.first->alias = NULL; /* there the table has its own name */
-    sdb__resolve_over(&aside, copy, over);
-    over->from.first->alias = alias;
-    r->next_source = aside.next_source;
-    if (r->p->status != SDB_OK) return NULL;
-    return sdb__compile(w->planner, copy, &scope, &code) == SDB_OK ? code : NULL;
+    return x && sdb__compile(w->planner, x, &scope, &code) == SDB_OK ? code : NULL;
 }
 
 static void bind_row(struct writer *w, const struct source *source)
@@ -81,17 +72,19 @@ static void compile_all(struct writer *w, struct resolver *r, struct select *ove
 
     for (const struct check *c = w->table->checks; c; c = c->next, at++)
         if (!r->schema->sql->running_checks || !sdb__trust_skips_check(r->schema, w->table, c))
-            w->checks[at] = sdb__writer_compile_rule(w, r, over, c->expr);
+            w->checks[at] = sdb__writer_compile(w, sdb__resolve_rule(r, over, c->expr));
     at = 0;
     for (const struct index *i = w->table->indexes; i; i = i->next, at++)
-        if (i->where) w->wheres[at] = sdb__writer_compile(w, r, over, i->where);
+        if (i->where)
+            w->wheres[at] = sdb__writer_compile(w, sdb__resolve_definition(r, over, i->where));
     at = 0;
     for (const struct index *i = w->table->indexes; i; i = i->next, at++) {
         if (!i->has_expressions) continue;
         w->parts[at] = sdb__plan_alloc(w->planner, i->count, sizeof(struct code *));
         for (unsigned k = 0; w->parts[at] && k < i->count; k++)
             if (i->parts[k].expr)
-                w->parts[at][k] = sdb__writer_compile(w, r, over, i->parts[k].expr);
+                w->parts[at][k] =
+                    sdb__writer_compile(w, sdb__resolve_definition(r, over, i->parts[k].expr));
     }
 }
 
@@ -205,6 +198,11 @@ static sdb_status read_other(struct writer *w, const bool *needs)
     return SDB_OK;
 }
 
+sdb_status sdb__writer_read_other(struct writer *w)
+{
+    return read_other(w, NULL);
+}
+
 sdb_status sdb__writer_keep_other(struct writer *w, const struct value **out)
 {
     unsigned count = w->table->column_count + 1;
@@ -250,8 +248,8 @@ static bool replaces_unobserved(const struct writer *w)
 /* Whether equal values always make the same entry, and no two rows share a unique one. */
 static bool has_plain_entries(const struct index *index)
 {
-    return index->state == INDEX_READY && !index->spec && !index_has_old_time_key(index) &&
-           !index_has_labels(index) && !index_may_have_locators(index);
+    return index->state == INDEX_READY && !index->spec && !index_has_labels(index) &&
+           !index_may_have_locators(index);
 }
 
 /*
@@ -264,7 +262,7 @@ static sdb_status delete_unshared(struct writer *w, const struct index *index, b
     const sdb_slice key = slice(&w->other_key);
     const int64_t number = table->without_rowid ? 0 : get_row_number(key.data);
     const bool has_same_key = *is_key_taken && !parts_have_labels(table->key, table->key_count) &&
-                              !table_has_old_time_key(table) && w->key.size == key.size &&
+                              w->key.size == key.size &&
                               memcmp(w->key.data, key.data, key.size) == 0;
     sdb_status status = SDB_END; /* until the row is read, which only other indexes need */
     unsigned at = 0;
@@ -300,7 +298,7 @@ static sdb_status clear_way(struct writer *w, const struct trial *t, uint8_t own
     sdb_status status;
     bool skip;
 
-    TRY(sdb__dump_meets_key(w, index, how));
+    if (how == CONFLICT_REPLACE || how == CONFLICT_IGNORE) sdb__dump_meets_key(w, index);
     if (w->upserts && t->upsert) {
         *out_upsert = t->upsert;
         return SDB_END;
@@ -359,9 +357,7 @@ static sdb_status look_for_other(struct writer *w, const struct trial *t, int64_
 
     *out_found = false;
     if (w->stays[t->at]) return SDB_OK;
-    if (writer_index_state(w, t->index) != INDEX_READY ||
-        (index_has_old_time_key(t->index) && !dump_relaxes_constraints(w)))
-        return sdb__entry_collides(w, t, number, own, out_found);
+    if (t->index->state != INDEX_READY) return sdb__entry_collides(w, t, number, own, out_found);
     TRY(sdb__entry_has(w, t->index, t->at, &has));
     if (has) TRY(sdb__entry_key(w, t->index, w->row, number, &alone));
     if (!alone) return SDB_OK;
@@ -412,13 +408,13 @@ static sdb_status try_keys(struct writer *w, int64_t number, sdb_slice own, bool
         } else if (taken) {
             TRY(sdb__writer_key(w, w->row, number, &w->key));
             TRY(note_other(w, slice(&w->key)));
-        } else if (table_has_old_time_key(w->table) && !dump_relaxes_constraints(w)) {
-            TRY(sdb__old_time_key_collides(w, NULL, number, own, &found));
+        } else if (w->table->has_exact_key) {
+            TRY(sdb__equal_key_collides(w, own, &found));
         }
+        if (found && dump_has_row_of(w)) TRY(sdb__dump_admit_key(w, t->index, &found));
         if (found)
             TRY(clear_way(w, t, t->index ? t->index->conflict : w->table->rowid_conflict, &taken,
                           out_upsert));
-        if (dump_has_row_of(w)) TRY(sdb__dump_warn_of_key(w, t->index, number));
     }
     return SDB_OK;
 }
@@ -435,7 +431,7 @@ static INLINE sdb_status look_for_others(struct writer *w, int64_t number, sdb_s
     sdb_status status;
 
     *out_has_effects = false;
-    if (!taken && w->trial_count == 1 && !table_has_old_time_key(w->table)) return SDB_OK;
+    if (!taken && w->trial_count == 1 && !w->table->has_exact_key) return SDB_OK;
     w->has_replaced = false;
     status = try_keys(w, number, own, taken, out_upsert);
     *out_has_effects = w->has_replaced && (w->references || w->removal);
@@ -457,7 +453,7 @@ static sdb_status put_row(struct writer *w, int64_t number, bool overwrites)
 
     TRY(sdb__writer_key(w, w->row, number, &w->key));
     key = slice(&w->key);
-    if (parts_have_labels(table->key, table->key_count))
+    if (table->has_exact_key || parts_have_labels(table->key, table->key_count))
         TRY(sdb__key_lock_labels(writer_txn(w), table->keyspace));
     if (table->rowid >= 0) w->row[table->rowid] = value_null();
     TRY(sdb__writer_put_record(w, table->column_count, overwrites));
@@ -606,7 +602,7 @@ sdb_status sdb__writer_update(struct writer *w, sdb_slice key, const struct valu
     TRY(sdb__writer_validate(w, &skip));
     if (skip) return SDB_OK;
     TRY(moves(w, key, number, &moved, &taken));
-    if (!note_stays(w, moved ? NULL : old) || moved || table_has_old_time_key(w->table)) {
+    if (!note_stays(w, moved ? NULL : old) || moved) {
         w->upserts = NULL; /* what an upsert does is not upserted */
         status = look_for_others(w, number, key, taken, &ignored, &has_effects);
         w->upserts = upserts;
@@ -654,17 +650,17 @@ sdb_status sdb__writer_enter(struct writer *w, const struct index *index, unsign
     TRY(sdb__entry_has(w, index, at, &has));
     if (!has) return SDB_OK;
     TRY(sdb__entry_key(w, index, w->row, number, &alone));
-    if (alone) {
-        TRY(index_has_old_time_key(index) && writer_index_state(w, index) == INDEX_READY &&
-                    !dump_relaxes_constraints(w) && !w->eval.run->sql->migration.keeps_duplicates
-                ? sdb__old_time_key_find(w, index, number, (sdb_slice){NULL, 0}, &has)
-                : is_entered(w, index, &has));
-        if (has)
-            return clear_way(w, &(struct trial){.index = index, .at = at}, CONFLICT_ABORT,
-                             &(bool){false}, &ignored);
-    }
-    if (dump_has_row_of(w)) TRY(sdb__dump_warn_of_key(w, index, number));
     TRY(sdb__writer_key(w, w->row, number, &w->key));
+    has = false;
+    if (alone) {
+        TRY(is_entered(w, index, &has));
+    } else if (index->state == INDEX_DUPLICATES && dump_has_row_of(w)) {
+        TRY(sdb__entry_find_equal(w, index, number, slice(&w->key), &has));
+        if (has) TRY(sdb__dump_admit_key(w, index, &has));
+    }
+    if (has)
+        return clear_way(w, &(struct trial){.index = index, .at = at}, CONFLICT_ABORT,
+                         &(bool){false}, &ignored);
     return sdb__entry_put(w, index, w->row, number, slice(&w->key));
 }
 

@@ -78,9 +78,6 @@ struct writer {
     const struct table *sequences; /* AUTOINCREMENT: sqlite_sequence, and the table's row in it */
     struct stored_sequence sequence;
     bool knows_sequence;         /* that is current for as long as the table's knows_last is */
-    struct old_rules *old_rules; /* checks rows for the stale results that it can maintain */
-    uint8_t awaited_version;     /* of those (stale_results.h); 0: it cannot maintain any */
-    bool keeps_old_results;      /* the running statement does so */
     /* By column. An old value that is chunked, and that nothing reads, may be a stand-in. */
     bool *reads;                 /* an expression does; see sdb__writer_note_reads */
     const bool *needs;           /* anything does; NULL: all are needed */
@@ -92,13 +89,6 @@ struct writer {
     uint64_t chunks_version;     /* as of this sdb__txn_catalog_version */
     struct record_columns *other_columns; /* decodes a record into `other` */
 };
-
-/* The state in which the writer treats an index. */
-static inline enum index_state writer_index_state(const struct writer *w, const struct index *index)
-{
-    return index->state == INDEX_STALE && w->keeps_old_results ? INDEX_READY
-                                                               : (enum index_state)index->state;
-}
 
 static inline sdb_txn *writer_txn(const struct writer *w)
 {
@@ -115,12 +105,8 @@ static inline enum conflict writer_policy(const struct writer *w, uint8_t own)
 /* `over`: the table as a source alone (sdb__resolve_table). NULL: it failed. */
 struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, struct select *over,
                                enum conflict conflict, struct upsert *upserts);
-/* An expression of the table's definition, over a row that is written. */
-struct code *sdb__writer_compile(struct writer *w, struct resolver *r, struct select *over,
-                                 const struct expr *x);
-/* The same for a CHECK or a generated column, where the text of a BOOLEAN is 0 or 1. */
-struct code *sdb__writer_compile_rule(struct writer *w, struct resolver *r, struct select *over,
-                                      const struct expr *x);
+/* Compiles a resolved expression of the table's definition, or NULL, over the written row. */
+struct code *sdb__writer_compile(struct writer *w, struct expr *x);
 /* Gives most of its memory back, or all. */
 void sdb__writer_rest(struct writer *w);
 void sdb__writer_done(struct writer *w);
@@ -160,6 +146,8 @@ SDB_MUST_USE sdb_status sdb__writer_widen(struct writer *w);
  * row that is in the way. Both stay until eval.texts is reset.
  */
 SDB_MUST_USE sdb_status sdb__writer_read(struct writer *w, const struct value **row);
+/* Reads the row with the key w->other_key into w->other. */
+SDB_MUST_USE sdb_status sdb__writer_read_other(struct writer *w);
 SDB_MUST_USE sdb_status sdb__writer_keep_other(struct writer *w, const struct value **out);
 SDB_MUST_USE sdb_status sdb__writer_primary_key(struct writer *w, const struct value *row,
                                                 struct buffer *out);
@@ -214,8 +202,8 @@ void sdb__writer_note_targets(struct writer *w, const int *targets, unsigned cou
 /* Computes them for the row, whose values are then of their columns' types: triggers see them. */
 SDB_MUST_USE sdb_status sdb__writer_generate(struct writer *w);
 /*
- * Recomputes them for a stored row, without checking constraints. A column that depends on the
- * current time keeps its value.
+ * Recomputes them for a stored row, without checking constraints. A value stays if its column
+ * `is_kept`, or if its expression fails or reads the clock for this row.
  */
 SDB_MUST_USE sdb_status sdb__writer_regenerate(struct writer *w, bool *out_changed);
 
@@ -255,9 +243,6 @@ sdb_status sdb__number_mismatch(const struct writer *w);
  */
 SDB_MUST_USE sdb_status sdb__entry_key(struct writer *w, const struct index *index,
                                        const struct value *row, int64_t number, bool *out_alone);
-/* The value that w->row has in a part of an index. */
-SDB_MUST_USE sdb_status sdb__entry_value(struct writer *w, const struct index *index, unsigned part,
-                                         int64_t number, struct value *out);
 /* Has the row in w->row an entry in an index, whose number is `at`? */
 SDB_MUST_USE sdb_status sdb__entry_has(struct writer *w, const struct index *index, unsigned at,
                                        bool *out);

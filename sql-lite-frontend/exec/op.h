@@ -184,15 +184,13 @@ struct path {
     bool not_null;             /* that part is something, though it may have no bounds */
     bool one;                  /* it leads to one row at most */
     bool covers;               /* the index has all that is wanted */
-    unsigned spelled;          /* not 0: the last of so many equal parts is an old TIMESTAMP, and
-                                * the rest of the path applies to each of its spellings */
     unsigned distinct;         /* not 0: return one row for each prefix of this many key parts */
 };
 
 /* Do its keys lie apart? */
 static inline bool path_jumps(const struct path *path)
 {
-    return path->skipped || path->spelled || path->pattern || path->distinct || path->converts;
+    return path->skipped || path->pattern || path->distinct || path->converts;
 }
 
 /* A trigger that is being planned, and the one whose step fires it. */
@@ -206,7 +204,6 @@ struct retry {
     bool is_second_plan;      /* the first has failed, so this one avoids vectors */
     bool holds_rows;          /* a second plan may need less memory than this one */
     bool computes_ahead;      /* or may not compute a value that fails in this one */
-    bool searches_old_nocase; /* or avoids NOCASE keys that this one may fail to search */
     bool reads_pipe;          /* a second plan would find it empty */
     bool is_impossible;       /* what is planned may run too late for a second plan, or has none */
 };

@@ -14,18 +14,29 @@
  */
 #include "sql-lite-frontend/exec/stored_key.h"
 
+#include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/exec/key_search.h"
 #include "sql-lite-frontend/expr/collate.h"
-#include "sql-lite-frontend/legacy/exec/old_nocase_keys.h"
 #include "sql-lite-frontend/schema/connection.h"
 
 /* A digit has 6 bits in each of its bytes, which are thus never 00 or ff, like a text's end. */
 enum { LABEL_DIGIT_BYTES = 8, LABEL_BITS = 6, LABEL_MARK = 1 << LABEL_BITS, LABEL_END = 1 };
 enum { LABEL_STEP = 1 << 20 }; /* between texts that arrive in order */
 #define LABEL_BASE (UINT64_C(1) << LABEL_BITS * LABEL_DIGIT_BYTES)
+
+struct label_search {
+    const struct key_site *site;
+    const struct part *part;
+    const struct value *value;
+    const sdb_allocator *allocator;
+    sdb_cursor *cursor;
+    struct buffer key;       /* the earlier parts, and then a candidate for this one */
+    size_t part_at;          /* where that begins */
+    struct buffer low, high; /* labels; empty: there is none on that side */
+    struct buffer text;
+};
 
 /* ---- labels ------------------------------------------------------------------------------- */
 
@@ -92,7 +103,7 @@ static sdb_status read_label(const struct label_search *s, sdb_slice key, struct
 /* ---- searching ---------------------------------------------------------------------------- */
 
 /* Opens the cursor on the keys that begin with s->key, which has a byte other than ff. */
-sdb_status sdb__key_open_prefix(struct label_search *s)
+static sdb_status open_key_prefix(struct label_search *s)
 {
     const struct key_site *site = s->site;
     const sdb_slice lower = {s->key.data, s->key.size};
@@ -182,7 +193,7 @@ static sdb_status follow_last_text(struct label_search *s)
     return SDB_END;
 }
 
-sdb_status sdb__key_append_text(struct label_search *s, const struct value *text)
+static sdb_status append_key_text(struct label_search *s, const struct value *text)
 {
     return key_add(s->allocator, &s->key, &(struct part){.descending = s->part->descending}, text);
 }
@@ -196,17 +207,31 @@ static sdb_status find_labelled_part(struct label_search *s)
 
     TRY(sdb__collate_find(s->site->run, s->part->own_collation, &collation));
     TRY(sdb__buffer_append(s->allocator, &s->key, &tag, sizeof tag));
-    TRY(sdb__key_open_prefix(s));
+    TRY(open_key_prefix(s));
     status = arrives_in_order(s) ? follow_last_text(s) : find_equal_text(s, collation);
     if (status != SDB_END) return status;
     TRY(label_between(s, LABEL_STEP));
     text_at = s->key.size;
-    TRY(sdb__key_append_text(s, s->value));
+    TRY(append_key_text(s, s->value));
     s->key.data[text_at] = LABEL_END; /* in place of the text's own tag */
     return SDB_OK;
 }
 
 /* ---- any part ----------------------------------------------------------------------------- */
+
+/* Keeps the trailing zeros of a TIMESTAMP, and the bytes after a NUL in NOCASE. */
+static sdb_status append_exact_text(struct label_search *s)
+{
+    struct value text = *s->value;
+
+    if (s->part->collation == ORDERED_NOCASE) {
+        TRY(sdb__buffer_append(s->allocator, &s->text, text.data, text.size));
+        for (size_t i = 0; i < text.size; i++)
+            s->text.data[i] = (uint8_t)ascii_to_lower(s->text.data[i]);
+        text = value_text(s->text.data, text.size);
+    }
+    return append_key_text(s, &text);
+}
 
 static sdb_status append_searched_part(struct label_search *s, struct buffer *to)
 {
@@ -217,7 +242,7 @@ static sdb_status append_searched_part(struct label_search *s, struct buffer *to
         TRY(sdb__buffer_append(s->allocator, &s->key, to->data + site->start,
                                to->size - site->start));
     s->part_at = s->key.size;
-    TRY(s->part->own_collation ? find_labelled_part(s) : sdb__nocase_find_part(s));
+    TRY(s->part->own_collation ? find_labelled_part(s) : append_exact_text(s));
     return sdb__buffer_append(s->allocator, to, s->key.data + s->part_at, s->key.size - s->part_at);
 }
 

@@ -6,17 +6,13 @@
  * a text is stored after an order-maintenance *label*, chosen between those of its neighbours.
  * Texts that compare equal after the same earlier parts share the bytes of the first of them.
  *
- * Releases up to 0.2.0 encoded a NOCASE text with all bytes after its first NUL. Where such a key
- * is stored, texts that equal it get those bytes. A bound that such keys make ambiguous is refused.
+ * An exact part (schema.h) is encoded here too, although it needs no search.
  */
 #ifndef SDB_SQL_EXEC_STORED_KEY_H
 #define SDB_SQL_EXEC_STORED_KEY_H
 
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/schema/rowkey.h"
-
-/* A writer's key, or the bound of a scan. */
-enum key_use { KEY_TO_STORE, KEY_TO_MATCH, KEY_TO_END_RANGE };
 
 /* Where a key is stored. Its earlier parts are `head`, and then the buffer from offset `start`. */
 struct key_site {
@@ -25,14 +21,11 @@ struct key_site {
     sdb_keyspace *keyspace;
     sdb_slice head;
     size_t start;
-    enum key_use use;
 };
 
 static inline bool key_needs_search(const struct part *part, const struct value *value)
 {
-    if (part->collation == ORDERED_BYTES || value->type != VALUE_TEXT) return false;
-    return part->own_collation || (part->collation == ORDERED_NOCASE && value->size > 1 &&
-                                   memchr(value->data, 0, value->size - 1));
+    return (part->own_collation || part->is_exact) && value->type == VALUE_TEXT;
 }
 
 /*
@@ -48,13 +41,12 @@ static inline sdb_status stored_key_add(struct run *run, const struct table *tab
                                         const struct part *part, const struct value *value)
 {
     if (!key_needs_search(part, value)) return key_add(run->allocator, to, part, value);
-    return sdb__key_search(&(struct key_site){run, table, keyspace, .use = KEY_TO_STORE}, to, part,
-                           value);
+    return sdb__key_search(&(struct key_site){run, table, keyspace, .start = 0}, to, part, value);
 }
 
 /*
- * Must precede each put of a key with labels. It makes concurrent transactions conflict, because
- * they would choose labels without seeing each other's.
+ * Must precede each put of a key with labels or exact parts. It makes concurrent transactions
+ * conflict, because they would choose labels, or add equal keys, without seeing each other's.
  */
 SDB_MUST_USE sdb_status sdb__key_lock_labels(sdb_txn *txn, sdb_keyspace *keyspace);
 

@@ -67,7 +67,6 @@ struct run {
     bool is_quick_check;          /* the integrity check that it runs is PRAGMA quick_check */
     struct watch *watch;
     bool measures;                /* EXPLAIN ANALYZE: each operator notes what it does */
-    struct assumption *assumptions; /* stale results that it reads (stale_results.h) */
     const struct quota *quota;    /* NULL: it may write as much as it likes */
     uint64_t work, morsel_work;   /* so far; and after which others help (parallel.h) */
     uint64_t rows_read;           /* by table and index scans on this thread, before any filter */

@@ -86,7 +86,7 @@ static sdb_status check_copyable(const struct tables_copy *c)
         const struct made *made = &entries->items[i];
 
         if (made->state == DROPPED) continue;
-        if (made_needs_migration(made)) return SDB_END;
+        if (made_is_outdated(made)) return SDB_END;
         if (made->table && !made->table->is_view) TRY(check_stored_form(c->to, made->table));
     }
     return SDB_OK;

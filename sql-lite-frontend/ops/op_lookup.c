@@ -53,7 +53,7 @@ static INLINE sdb_status read_row(struct scan_op *s, sdb_txn *txn, sdb_slice key
 
     TRY(sdb__get_into(txn, s->table->keyspace, key, s->omits_large, &s->record, &record));
     aim_at_next_row(s);
-    if (SELDOM(record.data != s->record.data || s->generator ||
+    if (SELDOM(record.data != s->record.data ||
                (!s->table->without_rowid && key.size != ROW_NUMBER_SIZE) ||
                !sdb__record_get(record.data, record.size, s->wanted, s->wanted_count, s->missing,
                                 s->at)))
@@ -109,7 +109,7 @@ static void lookup_close(struct op *op)
     struct scan_op *s = (struct scan_op *)op;
 
     s->done = true;
-    if (SELDOM(!s->cleanup.run || s->lower.capacity > KEPT_BOUNDS_MAX || s->generator))
+    if (SELDOM(!s->cleanup.run || s->lower.capacity > KEPT_BOUNDS_MAX))
         sdb__scan_close(op);
 }
 
@@ -119,7 +119,7 @@ const struct op_kind sdb__lookup_kind = {.name = "lookup", .open = lookup_open,
 
 void sdb__lookup_init(struct planner *planner, struct scan_op *s)
 {
-    assert(s->path.one && !s->path.skipped && !s->path.spelled && !s->path.converts);
+    assert(s->path.one && !s->path.skipped && !s->path.converts);
     s->op.single = s->op.is_lookup = true;
     s->record = (struct buffer){.data = sdb__arena_alloc(planner->p->arena, SMALL_RECORD_MAX),
                                 .capacity = SMALL_RECORD_MAX};

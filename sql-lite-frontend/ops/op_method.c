@@ -12,8 +12,6 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ops/op_method.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
-#include "sql-lite-frontend/legacy/resolve/stale_results.h"
-#include "sql-lite-frontend/legacy/resolve/current_values.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/rowkey.h"
@@ -30,7 +28,6 @@ struct method_op {
     uint16_t *stored;
     struct value **stored_columns, **stored_at, *missing;
     unsigned stored_count;
-    struct writer *generator; /* recomputes stale generated columns; may be NULL */
     struct op *successor;     /* see op_method.h; may be NULL */
     uint64_t max_rejected;
     /* One run. */
@@ -54,7 +51,6 @@ static void method_close(struct op *op)
     void *cursor = m->cursor;
 
     m->is_over = true;
-    sdb__current_values.done(m->generator);
     sdb__buffer_done(op->eval.run->allocator, &m->passed);
     if (!opened) return;
     m->opened = NULL;
@@ -162,10 +158,7 @@ static sdb_status fetch_row(struct method_op *m, unsigned row)
             TRY(sdb__value_keep(&m->op.eval.texts, m->stored_at[i]));
     else
         TRY(sdb__row_load(&stored, record, &columns, &m->op.eval.texts));
-    if (!m->generator) return SDB_OK;
-    TRY(sdb_get(m->scan.txn, table->keyspace, stored.key, &record));
-    TRY(sdb__current_values.of_record(m->generator, stored.key, record, m->missing));
-    return sdb__current_values.put(m->generator, &m->op, row);
+    return SDB_OK;
 }
 
 /* Lists in `rows` those that exist. The transaction may have deleted some since the scan began. */
@@ -254,10 +247,6 @@ static sdb_status read_batch(struct method_op *m, unsigned want)
         m->rowid_column[row] = value_int(m->rowids[row]);
     memcpy(rows, sdb__all_rows, batch.count * sizeof *rows);
     if (m->stored_count) TRY(fetch_rows(m, rows, &batch.count));
-    for (unsigned row = 0; m->generator && !m->plan.ref.index && row < batch.count; row++) {
-        TRY(sdb__current_values.of_batch(m->generator, op, row));
-        TRY(sdb__current_values.put(m->generator, op, row));
-    }
     if (m->plan.threshold && batch.count) {
         const uint16_t *last = &rows[batch.count - 1];
 
@@ -363,9 +352,6 @@ struct op *sdb__op_method(struct planner *planner, const struct source *source,
     for (unsigned t = 0; t < plan->path.term_count; t++)
         if (plan->lists[t]) sdb__rowset_init(&m->lists[t], planner->run, 1);
     place_columns(m, source);
-    if (plan->ref.index && index_is_stale(plan->ref.index))
-        sdb__results_assume(planner, plan->ref.index);
-    m->generator = sdb__current_values.plan(planner, source);
     return &m->op;
 }
 

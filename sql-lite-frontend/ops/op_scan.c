@@ -17,8 +17,6 @@
 #include "index/kv/core/above.h"
 #include "engine/value/record.h"
 #include "sql-lite-frontend/ops/operators.h"
-#include "sql-lite-frontend/legacy/resolve/stale_results.h"
-#include "sql-lite-frontend/legacy/resolve/current_values.h"
 #include "sql-lite-frontend/ops/scan.h"
 #include "sql-lite-frontend/exec/compile/row_outline.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -50,7 +48,6 @@ void sdb__scan_close(struct op *op)
     if (s->target.data) sdb__buffer_done(op->eval.run->allocator, &s->target);
     if (s->head.data) sdb__buffer_done(op->eval.run->allocator, &s->head);
     if (s->later_keys.data) sdb__buffer_done(op->eval.run->allocator, &s->later_keys);
-    if (s->generator) sdb__current_values.done(s->generator);
 }
 
 static sdb_status scan_open(struct op *op)
@@ -103,7 +100,7 @@ bool sdb__scan_take_entry(struct scan_op *s, sdb_slice entry, sdb_slice key)
         if (key.size != ROW_NUMBER_SIZE) return false;
         op->bindings[s->number].values[op->count] = value_int(get_row_number(key.data));
     }
-    if (op->count++ == 0) s->has_entry = !s->path.skipped && !s->spans_spellings;
+    if (op->count++ == 0) s->has_entry = !s->path.skipped;
     return true;
 }
 
@@ -275,10 +272,7 @@ static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
     if (SELDOM(!record.size) && s->omits_large) return take_large_row(s, key);
     TRY(read_row(s, key, record));
     TRY(keep_texts(s, record.data));
-    TRY(end_row(s, key));
-    if (!s->generator) return SDB_OK;
-    TRY(sdb__current_values.of_record(s->generator, key, record, s->missing));
-    return sdb__current_values.put(s->generator, &s->op, s->op.count - 1);
+    return end_row(s, key);
 }
 
 sdb_status sdb__scan_take_row(struct scan_op *s, sdb_slice key, sdb_slice record)
@@ -350,8 +344,7 @@ static sdb_status read_records(struct scan_op *s)
     TRY(step(s, &key, &record));
     if (!record.size && scan_omits_records(s)) return end_row(s, key);
     TRY(take_row(s, key, record));
-    if (!scan_is_plain(s) || s->op.count == s->size || s->full || s->generator || s->chunked_keys)
-        return SDB_OK;
+    if (!scan_is_plain(s) || s->op.count == s->size || s->full || s->chunked_keys) return SDB_OK;
     return s->op.width ? take_rows(s) : skip_rows(s);
 }
 
@@ -596,8 +589,6 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     if (s->path.covers) find_parts(planner, source, s);
     outlined = planner->outlined ? sdb__outline_of(planner, source->number) : NULL;
     s->facts = source->columns;
-    if (path->index && index_is_stale(path->index)) sdb__results_assume(planner, path->index);
-    if (table->is_stale) s->generator = sdb__current_values.plan(planner, source);
     s->sized = outlined ? outlined->sized : 0;
     s->valued = outlined ? outlined->valued : UINT64_MAX;
     s->omits_large = sdb__scan_can_skip_values(s);

@@ -62,8 +62,6 @@ struct scan_op {
     struct buffer head;        /* the skipped parts for which `lower` and `upper` were computed, */
     bool has_searched_bounds;  /* if they depend on stored keys (exec/stored_key.h) */
     struct buffer later_keys;  /* see struct later_part */
-    bool spans_spellings;      /* an equal part is an old TIMESTAMP, so its bytes may vary */
-    struct writer *generator;  /* recomputes stale generated columns (current_values.h) */
     bool is_estimate;          /* there is no transaction to search in */
     bool has_index_columns;    /* which are NULL here (method/method.h) */
     bool omits_large;          /* large rows are read in parts (scan_large_rows.c) */
@@ -100,8 +98,7 @@ static inline void go_behind(struct buffer *key)
 /* Does it go from the entries of an index to rows by their numbers? */
 static inline bool scan_fetches(const struct scan_op *s)
 {
-    return s->path.index && !s->parts && !s->table->without_rowid && !s->generator &&
-           !s->order.has_wide_rows;
+    return s->path.index && !s->parts && !s->table->without_rowid && !s->order.has_wide_rows;
 }
 
 /* Does its cursor only step from each entry to the next, so that entries can be read in batches? */
@@ -113,7 +110,7 @@ static inline bool scan_steps(const struct scan_op *s)
 /* Can its cursor omit the records that are stored outside their pages? */
 static inline bool scan_omits_records(const struct scan_op *s)
 {
-    return !s->wanted_count && !s->path.index && !s->generator;
+    return !s->wanted_count && !s->path.index;
 }
 
 /* Does it read rows in the order of their numbers? */

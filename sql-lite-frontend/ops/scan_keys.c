@@ -22,7 +22,6 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
 #include "sql-lite-frontend/ops/operators.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -137,10 +136,10 @@ static enum affinity affinity_of(const struct scan_op *s, const struct part *par
 }
 
 static sdb_status add_searched_bound(struct scan_op *s, struct buffer *to, const struct part *part,
-                                     const struct value *value, enum key_use use)
+                                     const struct value *value)
 {
     struct key_site site = {s->op.eval.run, s->table, s->table->keyspace,
-                            {s->head.data, s->head.size}, 0, use};
+                            {s->head.data, s->head.size}, 0};
 
     if (s->is_estimate) return SDB_END;
     s->has_searched_bounds = true;
@@ -154,13 +153,13 @@ static sdb_status add_searched_bound(struct scan_op *s, struct buffer *to, const
 }
 
 static inline sdb_status add_bound(struct scan_op *s, struct buffer *to, const struct part *part,
-                                   const struct value *value, enum key_use use)
+                                   const struct value *value)
 {
     /* Until a skip scan has found its first key, the bounds only need to exist. */
-    if (key_needs_search(part, value) && (s->path.skipped || s->path.spelled) && !s->head.size)
+    if (key_needs_search(part, value) && s->path.skipped && !s->head.size)
         s->has_searched_bounds = true;
     else if (key_needs_search(part, value))
-        return add_searched_bound(s, to, part, value, use);
+        return add_searched_bound(s, to, part, value);
     return key_add(s->op.eval.run->allocator, to, part, value);
 }
 
@@ -172,7 +171,6 @@ static sdb_status set_end(struct scan_op *s, struct buffer *to, const struct par
                           struct code *code, bool behind)
 {
     struct value v = value_null();
-    uint8_t room[TIME_SPELLING_MAX + 1];
 
     if (code) {
         const uint32_t bit = code == s->path.lower ? UNCONVERTED_LOWER : UNCONVERTED_UPPER;
@@ -180,8 +178,7 @@ static sdb_status set_end(struct scan_op *s, struct buffer *to, const struct par
         TRY(bound_value(s, code, affinity_of(s, part, bit), &v));
         s->done = s->done || v.type == VALUE_NULL;
     }
-    if (part->is_old_time) v = sdb__time_spelling(part, &v, behind, room);
-    TRY(add_bound(s, to, part, &v, KEY_TO_END_RANGE));
+    TRY(add_bound(s, to, part, &v));
     if (behind) go_behind(to);
     return SDB_OK;
 }
@@ -217,41 +214,18 @@ static sdb_status open_rowid_range(struct scan_op *s)
     return SDB_OK;
 }
 
-/* Ends the range with all spellings of an old TIMESTAMP. s->lower has the parts before it. */
-static sdb_status open_spellings(struct scan_op *s, const struct part *part, const struct value *v)
-{
-    const sdb_allocator *a = s->op.eval.run->allocator;
-    uint8_t room[TIME_SPELLING_MAX + 1];
-    struct value end = sdb__time_spelling(part, v, true, room);
-
-    TRY(sdb__buffer_append(a, &s->upper, s->lower.data, s->lower.size));
-    TRY(key_add(a, &s->upper, part, &end));
-    go_behind(&s->upper);
-    end = sdb__time_spelling(part, v, false, room);
-    s->spans_spellings = s->has_lower = s->has_upper = true;
-    return key_add(a, &s->lower, part, &end);
-}
-
-/* Puts the parts that are known into s->lower. *out_is_range: both ends of the range are set. */
-static inline sdb_status add_equal_parts(struct scan_op *s, const struct part *parts,
-                                         bool *out_is_range)
+/* Puts the parts that are known into s->lower. */
+static inline sdb_status add_equal_parts(struct scan_op *s, const struct part *parts)
 {
     const struct path *path = &s->path;
     struct buffer *prefix = &s->lower;
     struct value v;
 
     prefix->size = s->upper.size = 0;
-    for (unsigned i = path->spelled; i < path->equal_count; i++) {
+    for (unsigned i = 0; i < path->equal_count; i++) {
         TRY(bound_value(s, path->equal[i], affinity_of(s, &parts[i], 1U << i), &v));
         s->done = s->done || (v.type == VALUE_NULL && !(path->is >> i & 1));
-        if (parts[i].is_old_time && v.type == VALUE_TEXT) {
-            const bool is_last = i + 1 == path->equal_count && !path->lower && !path->upper;
-
-            assert(is_last || s->is_estimate);
-            *out_is_range = true;
-            return is_last ? open_spellings(s, &parts[i], &v) : SDB_END;
-        }
-        TRY(add_bound(s, prefix, &parts[i], &v, KEY_TO_MATCH));
+        TRY(add_bound(s, prefix, &parts[i], &v));
     }
     if (prefix->size > SDB_KEY_MAX && !MUTANT(overlong_key_searched)) s->done = true;
     return SDB_OK;
@@ -259,12 +233,7 @@ static inline sdb_status add_equal_parts(struct scan_op *s, const struct part *p
 
 sdb_status sdb__scan_equal_key(struct scan_op *s)
 {
-    bool is_range = false;
-    const sdb_status status =
-        add_equal_parts(s, s->path.index ? s->path.index->parts : s->table->key, &is_range);
-
-    assert(!is_range); /* the planner knows that an old TIMESTAMP has several spellings */
-    return status;
+    return add_equal_parts(s, s->path.index ? s->path.index->parts : s->table->key);
 }
 
 /* By an index, or by the primary key of a table without row numbers. */
@@ -273,10 +242,8 @@ static sdb_status open_keys(struct scan_op *s, const struct part *parts)
     const sdb_allocator *a = s->op.eval.run->allocator;
     const struct path *path = &s->path;
     const struct buffer *prefix = &s->lower;
-    bool is_range = false;
 
-    TRY(add_equal_parts(s, parts, &is_range));
-    if (is_range) return SDB_OK;
+    TRY(add_equal_parts(s, parts));
     s->equal_size = prefix->size;
     TRY(sdb__buffer_append(a, &s->upper, prefix->data, prefix->size));
     if ((path->lower || path->upper || path->not_null) && !path->converts) {
@@ -324,7 +291,7 @@ static sdb_status begin_spelled(struct scan_op *s)
     const struct part *part = spelled_part(s);
     const struct value *lower = NULL, *upper = NULL;
 
-    assert(!path->skipped && !path->spelled && !path->pattern && !path->distinct);
+    assert(!path->skipped && !path->pattern && !path->distinct);
     if (path->lower) TRY(sdb__code_value(path->lower, &s->op.eval, &lower));
     if (path->upper) TRY(sdb__code_value(path->upper, &s->op.eval, &upper));
     if (!(path->is >> path->equal_count & 1))
@@ -506,7 +473,7 @@ static sdb_status aim_at_spelling(struct scan_op *s, sdb_slice key, size_t head)
 /* Has s->target be where to go on behind a key; empty: the key fits. END. */
 static sdb_status judge(struct scan_op *s, sdb_slice key)
 {
-    size_t head = key_parts_size(key, parts_of(s), s->path.skipped + s->path.spelled);
+    size_t head = key_parts_size(key, parts_of(s), s->path.skipped);
     const uint8_t *rest = (const uint8_t *)key.data + head;
 
     s->target.size = 0;
@@ -604,36 +571,15 @@ double sdb__scan_estimate(struct run *run, const struct table *table, const stru
     return status == SDB_OK ? (double)rows : -1;
 }
 
-/* Opens the cursor on the first path.spelled parts. Within them, the scan is a skip scan. */
-static sdb_status open_spelled_parts(struct scan_op *s)
-{
-    const struct path whole = s->path;
-    sdb_status status;
-
-    assert(!whole.skipped && !whole.backwards);
-    s->path = (struct path){.index = whole.index, .equal = whole.equal,
-                            .equal_count = whole.spelled, .is = whole.is,
-                            .unconverted = whole.unconverted};
-    status = find_range(s);
-    if (status == SDB_OK && !s->done) status = open_cursor(s);
-    s->path = whole;
-    s->spans_spellings = true;
-    return status;
-}
-
 sdb_status sdb__scan_begin(struct scan_op *s)
 {
     const struct path *path = &s->path;
 
     s->target.size = s->head.size = s->later_keys.size = 0;
-    if (path->spelled) {
-        TRY(open_spelled_parts(s));
-        if (s->done) return SDB_OK;
-    }
     TRY(find_range(s));
     if (path->pattern) spell(s, parts_of(s) + path->skipped + path->equal_count);
     if (path->converts) TRY(begin_spelled(s));
-    return s->done || path->spelled ? SDB_OK : open_cursor(s);
+    return s->done ? SDB_OK : open_cursor(s);
 }
 
 sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_t high)

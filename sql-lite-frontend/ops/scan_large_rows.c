@@ -18,7 +18,6 @@
 
 bool sdb__scan_can_skip_values(const struct scan_op *s)
 {
-    if (s->generator) return false;
     if (s->valued != UINT64_MAX) return true;
     for (unsigned i = 0; i < s->table->column_count; i++)
         if (!s->facts[i].used && s->table->columns[i].affinity < AFFINITY_INTEGER) return true;

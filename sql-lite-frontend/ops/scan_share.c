@@ -69,7 +69,7 @@ static struct op *twin_with(const struct op *op, struct twin *t, struct op *feed
     struct scan_op *s = sdb__op_new(&t->planner, op->kind, sizeof *s, op->width, true);
 
     if (!s) return NULL;
-    if (of->has_index_columns || of->generator || (!feed && may_call_collation(of)))
+    if (of->has_index_columns || (!feed && may_call_collation(of)))
         return sdb__twin_refuse(t);
     *s = (struct scan_op){.op = s->op, .table = of->table, .name = of->name, .feed = feed,
                           .path = feed ? (struct path){.index = of->path.index} : of->path,

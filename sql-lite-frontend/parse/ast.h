@@ -187,7 +187,7 @@ struct source {
     uint8_t match, inspection;  /* enum join_match, enum inspection */
     bool natural, not_indexed;
     bool insists; /* on `indexed_by`: the table is not read in its place */
-    bool reads_stored; /* the target of a change: stale generated columns are not recomputed */
+    bool reads_stored; /* the target of a change: stale generated columns are read as stored */
     const char *indexed_by;
     struct expr *on;
     struct items using;         /* names */

@@ -29,7 +29,6 @@
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/parse/grammar.h"
-#include "sql-lite-frontend/legacy/parse/later_syntax.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/parse/packed_rows.h"
 
@@ -1853,7 +1852,7 @@ static int code_in_context(struct parse *p, int code, int last)
     }
 }
 
-static void read_words(struct parse *p, yyParser *engine, struct later_syntax *watch)
+static void read_words(struct parse *p, yyParser *engine)
 {
     const yyStackEntry *deepest;
     enum method_clause clause = CLAUSE_NONE;
@@ -1882,7 +1881,7 @@ static void read_words(struct parse *p, yyParser *engine, struct later_syntax *w
                 code = read_method_clause(p, code, last, &clause);
             if (options.is_table || (code == TK_TABLE && (last == TK_CREATE || last == TK_TEMP)))
                 code = read_engine_clause(p, code, &options);
-            if (!last && !p->is_extended && !watch) {
+            if (!last && !p->is_extended) {
                 packer.is_active = code == TK_INSERT || code == TK_REPLACE;
                 is_plain = packer.is_active || code == TK_SELECT || code == TK_UPDATE ||
                            code == TK_DELETE;
@@ -1897,7 +1896,6 @@ static void read_words(struct parse *p, yyParser *engine, struct later_syntax *w
         code = code_in_context(p, code, last);
         p->ended = ended;
         last = code;
-        if (watch) sdb__later_syntax_note(watch, p, code);
         sdb__grammar(engine, code, p->last, p);
         if (engine->yytos > deepest) {
             deepest = engine->yytos;
@@ -1910,7 +1908,7 @@ static void read_words(struct parse *p, yyParser *engine, struct later_syntax *w
 }
 
 /* A rule cannot stop the rules behind it. They own nothing but the arena: so they are just left. */
-static void run_pass(struct parse *p, struct later_syntax *watch)
+static void run_pass(struct parse *p)
 {
     HEAP_LOCAL(yyParser, engine, 1, p->arena->allocator);
     jmp_buf escape;
@@ -1920,11 +1918,11 @@ static void run_pass(struct parse *p, struct later_syntax *watch)
         return;
     }
     p->escape = &escape;
-    if (setjmp(escape) == 0) read_words(p, engine, watch);
+    if (setjmp(escape) == 0) read_words(p, engine);
     p->escape = NULL;
 }
 
-static void run_extended_pass(struct parse *p, struct later_syntax *watch)
+static void run_extended_pass(struct parse *p)
 {
     const struct join_words words = sdb__extended_join_words(p);
     const struct token first = p->rejected;
@@ -1939,7 +1937,7 @@ static void run_extended_pass(struct parse *p, struct later_syntax *watch)
     p->is_extended = true;
     p->is_standard = is_standard;
     p->join_aliases = (uint8_t)words.qualifiers;
-    run_pass(p, watch);
+    run_pass(p);
     if (p->stray_defaults)
         sdb__parse_fail(p, SDB_INVALID, 0, "DEFAULT is allowed only in the VALUES of an INSERT, "
                         "or as the value of a SET");
@@ -1948,15 +1946,10 @@ static void run_extended_pass(struct parse *p, struct later_syntax *watch)
     sdb__syntax_error(p, first, p->rejected);
 }
 
-void sdb__grammar_watch(struct parse *p, struct later_syntax *watch)
-{
-    if (!p->is_standard) run_pass(p, watch);
-    if (p->is_standard || p->rejected.text || (p->has_join_word && p->status == SDB_OK))
-        run_extended_pass(p, watch);
-}
-
 void sdb__grammar_run(struct parse *p)
 {
-    sdb__grammar_watch(p, NULL);
+    if (!p->is_standard) run_pass(p);
+    if (p->is_standard || p->rejected.text || (p->has_join_word && p->status == SDB_OK))
+        run_extended_pass(p);
 }
 }

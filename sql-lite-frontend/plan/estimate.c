@@ -196,7 +196,7 @@ static bool reads_one_row_by_key(const struct from *f)
     for (const struct index *index = table->indexes; index; index = index->next)
         if (index->spec) return false;
     return sdb__from_key_terms(f, 0, NULL, &c) && c.equal_count == count_key_parts(table, NULL) &&
-           !c.lists && !c.is && !c.spelled && !c.converts;
+           !c.lists && !c.is && !c.converts;
 }
 
 void sdb__from_note_sizes(const struct from *f)

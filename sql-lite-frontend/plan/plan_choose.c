@@ -15,8 +15,6 @@
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/plan/plan_method.h"
-#include "sql-lite-frontend/legacy/resolve/migrate_keys.h"
-#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/schema/table_method.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/types/spelled_keys.h"
@@ -112,9 +110,7 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
     enum expr_op op;
 
     *out_equal = false;
-    if (collation == ORDERED_NOCASE &&
-        !sdb__nocase_may_search(f->planner, f->sources[i]->table, part))
-        return;
+    if (part && part->is_exact) return;
     for (unsigned t = 0; t < f->term_count && !*out_equal; t++) {
         const struct expr *x = f->terms[t].expr, *known, *matched = sdb__from_matched(x);
 
@@ -167,10 +163,9 @@ bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *in
         return false;
     if (!index) return true;
     if (!index->spec && !may_use_keys(f, i)) return false;
-    if (!index_is_readable(f->planner->schema, index)) return false;
+    if (index->state != INDEX_READY) return false;
     where = index->where ? sdb__from_over(f, source, index->where) : NULL;
-    return !source->not_indexed && (!index->where || (where && sdb__from_says(f, i, where))) &&
-           !sdb__nocase_has_old_results(f->planner->schema, index);
+    return !source->not_indexed && (!index->where || (where && sdb__from_says(f, i, where)));
 }
 
 /* Takes bounds on the row's key, which follows the parts of a non-unique index. */
@@ -199,11 +194,10 @@ static bool look_at_parts(const struct from *f, unsigned i, unsigned count, bool
         look_at_part(f, i, c->parts ? &c->parts[c->skipped + c->equal_count] : NULL, with_lists, c,
                      &equal);
         c->equal_count += equal;
-        if (equal && !choice_note_spellings(c)) return true;
     }
     if (c->equal_count == count && c->index && !c->index->unique && f->term_count > count)
         look_at_row_key(f, i, c);
-    if (!equal && c->parts && !c->skipped && !c->spelled && !c->lower && !c->upper && !c->pattern)
+    if (!equal && c->parts && !c->skipped && !c->lower && !c->upper && !c->pattern)
         sdb__from_spelled(f, i, with_lists, c);
     return c->equal_count || c->lower || c->upper || c->pattern;
 }
@@ -366,7 +360,7 @@ static bool consider_key(const struct from *f, unsigned i, struct index *index, 
         if (!c.skipped && !partial) return false;
     }
     /* nothing may be there twice, but no row is without a number */
-    c.one = unique && c.equal_count == count && (!c.is || !parts) && !c.spelled;
+    c.one = unique && c.equal_count == count && (!c.is || !parts);
     estimate_path(f, i, rows, skips, how, &c);
     if (c.cost < best->cost ||
         (c.cost <= best->cost && best->by_key && count_known(&c) > count_known(best)))

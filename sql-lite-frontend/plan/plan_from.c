@@ -193,9 +193,7 @@ static struct op *build_path(struct from *f, unsigned i, const struct choice *c,
     if (c->upper) path.upper = compile(f, sdb__spelled_bound(f->planner->p, c, c->upper), &known);
     filters = scan_filters(f, i, c, place, &count);
     if (!filters) return NULL;
-    if (c->equal_count > c->spelled || c->lower || c->upper || c->pattern || path.not_null)
-        path.spelled = c->spelled;
-    if (!count && !path.spelled) path.distinct = c->distinct; /* a filter might reject a row */
+    if (!count) path.distinct = c->distinct; /* a filter might reject a row */
     op = sdb__op_scan(f->planner, source, &path, filters, count);
     if (op) sdb__scan_set_order(op, c->order);
     return c->limits_each ? sdb__plan_first_rows(f->planner, op, f->core, place.outer) : op;

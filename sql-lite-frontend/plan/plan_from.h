@@ -78,27 +78,10 @@ struct choice {
     struct scan_order order;
     const struct exact_search *exact; /* what an approximate path may give way to, or NULL */
     uint16_t lists;    /* a bit for each of `equal` that takes the values of a key list in turn */
-    unsigned spelled;  /* not 0: equal[spelled - 1] is for an old TIMESTAMP: later parts restart */
     unsigned distinct; /* as in struct path */
     double cost, rows;
     double visited;    /* rows that a B-tree path reads, before filters */
 };
-
-/*
- * Notes the newest equation. False: the path cannot use later parts, because a scan steps through
- * the spellings of only one old TIMESTAMP, and not in a skip scan.
- */
-static inline bool choice_note_spellings(struct choice *c)
-{
-    const struct expr *known = c->equal[c->equal_count - 1];
-    const bool is_first = !c->spelled;
-
-    if (!c->parts || !c->parts[c->skipped + c->equal_count - 1].is_old_time ||
-        (known->kind == EXPR_VALUE && known->value.type == VALUE_NULL))
-        return true;
-    if (is_first) c->spelled = c->equal_count;
-    return is_first && !c->skipped;
-}
 
 /* How a table is merged with the rows so far. */
 struct merge {

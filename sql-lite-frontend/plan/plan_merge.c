@@ -12,7 +12,6 @@
  */
 #include <math.h>
 
-#include "sql-lite-frontend/legacy/resolve/migrate_keys.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
 enum { CACHED_MOST = 32768 }; /* rows of such a one */
@@ -35,7 +34,7 @@ static bool equates(const struct from *f, unsigned i, const struct part *part, s
     bool written;
 
     *out = (struct merged){.term = term, .part = part};
-    return !part->expr && is_op(term->expr, OP_EQ) &&
+    return !part->expr && !part->is_exact && is_op(term->expr, OP_EQ) &&
            sdb__from_equation(f, term, i, &out->right, &out->left) &&
            sdb__from_column(out->right, source) == column &&
            sdb__from_column(out->left, f->sources[f->order[0]]) >= ROWID &&
@@ -59,8 +58,7 @@ static bool add_key(const struct from *f, unsigned i, const struct part *part, s
 {
     for (unsigned t = 0; t < f->term_count && m->count < PARTS_MOST; t++)
         if (equates(f, i, part, &f->terms[t], &m->keys[m->count]) &&
-            is_in_order(f, m->keys, m->count + 1) &&
-            !sdb__nocase_has_old_order(f->planner->schema, f->sources[i]->table, part)) {
+            is_in_order(f, m->keys, m->count + 1)) {
             m->count++;
             return true;
         }
@@ -93,7 +91,7 @@ static bool find_merge(struct from *f, unsigned i, struct index *index, struct m
     f->placed = 0; /* by what is said of it alone */
     sdb__from_path(f, i, index, false, &m->path);
     f->placed = placed;
-    if (m->path.spelled || m->path.converts) return false;
+    if (m->path.converts) return false;
     m->count = 0;
     for (at = m->path.equal_count; at < count; at++)
         if (!add_key(f, i, m->path.parts ? &m->path.parts[at] : &number, m)) break;

@@ -14,7 +14,6 @@
 #include "sql-lite-frontend/ops/op_method.h"
 #include "sql-lite-frontend/plan/plan_method.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
-#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/method_offer.h"
@@ -404,8 +403,7 @@ static struct method_choice *ask(const struct from *f, unsigned i, struct index 
     sdb_status status;
 
     if (planner->p->status != SDB_OK) return NULL;
-    if (index || !source_recomputes(planner, f->sources[i])) collect_terms(&o);
-    else if (core) return NULL; /* the engine would sort by old values */
+    collect_terms(&o);
     if (core) collect_orders(&o, core);
     if (core ? !o.orders : index && !o.terms) return NULL;
     while (c && !is_same_request(c, &o)) c = c->next;

@@ -23,7 +23,6 @@
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/plan/plan_method.h"
-#include "sql-lite-frontend/legacy/resolve/migrate_keys.h"
 #include "sql-lite-frontend/schema/chunks.h"
 #include "sql-lite-frontend/schema/table_method.h"
 #include "sql-lite-frontend/plan/plan_sources.h"
@@ -60,8 +59,7 @@ static bool is_item(const struct from *f, unsigned i, const struct part *part,
     }
     if (column == ROWID) return true;
     collation = sdb__expr_collation(item->expr, &written);
-    return (int)sdb__collate_part(f->planner->schema, part) == (int)collation &&
-           !sdb__nocase_has_old_order(f->planner->schema, source->table, part);
+    return (int)sdb__collate_part(f->planner->schema, part) == (int)collation && !part->is_exact;
 }
 
 /* Does an item want NULL at the other end from where a key has it? */
@@ -116,7 +114,7 @@ static bool is_row_key(const struct index *index)
     for (unsigned k = 0; k < index->count; k++)
         if (index->parts[k].column < 0 || !index->table->columns[index->parts[k].column].not_null)
             return false;
-    return index->unique && index->state == INDEX_READY && !index_is_stale(index);
+    return index->unique && index->state == INDEX_READY;
 }
 
 /* How far the rows for one key of a path have an order. */
@@ -128,7 +126,6 @@ static struct match match_each(const struct from *f, unsigned i, const struct ch
     const unsigned count = own + (table->without_rowid ? table->key_count : 0);
     struct match m = {.parts = c->equal_count};
     unsigned at = c->equal_count;
-    bool starts_over = c->spelled; /* with each spelling of an old TIMESTAMP */
 
     if (c->skipped || c->method) return m;
     if (c->one) return whole_if(m, is_own(f, i, order->first));
@@ -139,7 +136,6 @@ static struct match match_each(const struct from *f, unsigned i, const struct ch
         for (unsigned k = 0; k < c->equal_count && !same; k++)
             same = is_item(f, i, key_part_at(table, c->index, k), o);
         if (same) continue; /* I1 */
-        if (starts_over) return m;
         while (own && at >= own && at < count && is_repeated(c->index, &table->key[at - own])) at++;
         if ((at == count && table->without_rowid) || (own && at >= own && is_row_key(c->index)))
             return whole_if(m, is_own(f, i, o));
@@ -152,7 +148,6 @@ static struct match match_each(const struct from *f, unsigned i, const struct ch
         m.backwards = turned;
         m.parts++;
         at++;
-        starts_over = part && part->is_old_time;
         if (part) continue;
         m.terms++;
         return whole_if(m, is_own(f, i, o->next)); /* there is but one row with each number */
@@ -450,7 +445,7 @@ static bool has_parts(const struct from *f, unsigned i, const struct items *list
         const struct item *x = list->first;
 
         while (x && !is_item(f, i, parts ? &parts[k] : NULL, x)) x = x->next;
-        if (!x || (parts && parts[k].is_old_time)) return false;
+        if (!x) return false;
     }
     return true;
 }

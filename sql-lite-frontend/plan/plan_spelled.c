@@ -37,6 +37,7 @@ static bool can_search(const struct spelled_term *t, const struct part *part,
 {
     const bool is_equality = t->op == OP_EQ || t->op == OP_IS;
 
+    if (part->is_exact) return false;
     if (part->collation != ORDERED_BYTES &&
         !(part->collation == ORDERED_NOCASE ? is_equality
                                             : part->collation == ORDERED_TIMESTAMP &&
@@ -186,7 +187,7 @@ static const struct expr *find_later_constant(const struct from *f, unsigned i,
     struct choice own;
 
     if (!c->is_converted_equal || at >= count_key_parts(f->sources[i]->table, c->index) ||
-        at >= PARTS_MOST || c->parts[at].is_old_time || c->parts[at].expr ||
+        at >= PARTS_MOST || c->parts[at].expr ||
         !sdb__from_part_terms(f, i, &c->parts[at], &own) || own.is)
         return NULL;
     known = own.equal_count ? own.equal[0] : own.is_converted_equal ? own.lower : NULL;

@@ -76,7 +76,7 @@ void sdb__skip_unread_values(struct parse *p, const struct select *select,
              i = i->next) {
             uint64_t read;
 
-            if (i->table ? i->table->method != &sdb__row_tables || i->table->is_stale : !i->select)
+            if (i->table ? i->table->method != &sdb__row_tables : !i->select)
                 continue;
             read = columns_read(arm, needed_columns(results, arm->result.count), i);
             for (unsigned k = 0; i->table && k < i->table->key_count; k++)

@@ -3,7 +3,6 @@
 #include "sql-lite-frontend/batch/vector_source.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
-#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/schema/table_method.h"
 
 enum { SEARCHED_CTES_MAX = 32 }; /* any further ones count as row sources */
@@ -14,8 +13,7 @@ const struct vector_source *sdb__vector_source_of(const struct planner *planner,
     const struct table *table = source->table;
     const struct method *method;
 
-    if (!table || source->select || source->is_call || source_recomputes(planner, source))
-        return NULL;
+    if (!table || source->select || source->is_call) return NULL;
     if (!table->spec) return table->method ? table->method->vectors : NULL;
     method = sdb__method_of(planner->run->sql, table->spec, false);
     return method ? method->vectors : NULL;

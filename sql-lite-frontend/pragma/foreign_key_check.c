@@ -78,12 +78,8 @@ static struct select *parse_query(struct check_op *c, const struct checked_key *
 static sdb_status open_query(struct check_op *c, const struct checked_key *key)
 {
     struct resolver r = {.p = &c->parse, .schema = c->schema, .builtins_only = true};
-    struct sdb_sql *sql = c->op.eval.run->sql;
-    const bool may_assume = sql->migration.may_assume;
     struct select *select;
 
-    /* An assumption about an index would outlive this plan (legacy/resolve/stale_results.h). */
-    sql->migration.may_assume = false;
     parse_init(&c->parse, &c->arena, "");
     c->planner = (struct planner){.p = &c->parse, .schema = c->schema, .run = c->op.eval.run,
                                   .retry.is_second_plan = true};
@@ -92,7 +88,6 @@ static sdb_status open_query(struct check_op *c, const struct checked_key *key)
     c->planner.next_source = r.next_source + 1;
     if (c->parse.status == SDB_OK)
         c->orphans = sdb__plan_select(&c->planner, select, NULL, r.next_source);
-    sql->migration.may_assume = may_assume;
     TRY(c->parse.status);
     assert(c->orphans->width == CHECK_WIDTH);
     return op_open(c->orphans);

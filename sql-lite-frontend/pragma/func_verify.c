@@ -13,9 +13,8 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/method_ddl.h"
-#include "sql-lite-frontend/legacy/ddl/verify_results.h"
+#include "sql-lite-frontend/legacy/ddl/compare_stored.h"
 #include "sql-lite-frontend/pragma/settings.h"
-#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -35,11 +34,14 @@ static sdb_status report_stale(struct run *run, const struct table *table,
                                struct sql_text *problems)
 {
     const struct sdb_sql *sql = run->sql;
-    bool is_computable;
+    sdb_status status;
 
     if (sql->pragmas.query_only || sql->databases[table->database].is_readonly) return SDB_OK;
-    TRY(sdb__results_are_computable(run, table, &is_computable));
-    if (is_computable) return SDB_OK;
+    status = table->is_stale ? sdb__stored_compare(run, table, NULL) : SDB_OK;
+    for (const struct index *i = table->indexes; i; i = i->next)
+        if (i->state == INDEX_STALE && (status == SDB_OK || status == SDB_CORRUPT))
+            status = sdb__stored_compare(run, table, i);
+    if (status != SDB_INVALID) return status == SDB_CORRUPT ? SDB_OK : status;
     add_problem(problems, table->is_view ? "rows of " : "indexes or generated columns of ");
     sdb__text_add(problems, table->name);
     sdb__text_add(problems, " are out of date, and cannot be recomputed (");

@@ -85,7 +85,7 @@ static sdb_status set_foreign_keys(struct sdb_sql *sql, const struct statement *
 
 static struct value tell_loading_dump(const struct asking *a)
 {
-    return value_int(a->sql->migration.dump.mode == DUMP_DECLARED);
+    return value_int(a->sql->dump.mode == DUMP_DECLARED);
 }
 
 static sdb_status set_loading_dump(struct sdb_sql *sql, const struct statement *pragma)

@@ -86,5 +86,5 @@ uint8_t sdb__collate_part(const struct schema *schema, const struct part *part)
     for (unsigned i = 0; part->own_collation && i < schema->collations->count; i++)
         if (sdb__name_compare(schema->collations->items[i].name, part->own_collation) == 0)
             return (uint8_t)(COLLATION_FIRST_OWN + i);
-    return part->is_old_time ? ORDERED_TIMESTAMP : part->collation;
+    return part->collation;
 }

@@ -15,6 +15,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/legacy/resolve/current_values.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 
@@ -133,19 +134,28 @@ static void add_expressions(struct resolver *r, struct expr *call, const struct 
     }
 }
 
+void sdb__column_wrap(struct parse *p, struct expr *x, const struct source *source,
+                      const struct function *function)
+{
+    struct expr *stored = sdb__expr_clone(p, x);
+
+    if (p->status != SDB_OK) return;
+    *x = (struct expr){.kind = EXPR_CALL, .name = function->name, .function = function,
+                       .was_column = true, .at = stored->at};
+    add_argument(p, x, stored);
+    add_argument(p, x, sdb__source_column(p, source, key_column(source)));
+}
+
 void sdb__check_failed_column(struct resolver *r, struct expr *x, const struct select *core)
 {
     const struct source *source = core->from.first;
-    struct expr *stored;
+    const int column = x->column;
 
     if (x->kind != EXPR_COLUMN || r->watch) return;
     while (source && source->number != x->source) source = source->next;
-    if (!source || !source->table || !sdb__column_may_have_failed(source->table, x->column)) return;
-    stored = sdb__expr_clone(r->p, x);
-    if (r->p->status != SDB_OK) return;
-    *x = (struct expr){.kind = EXPR_CALL, .name = checked_column.name, .function = &checked_column,
-                       .was_column = true, .at = stored->at};
-    add_argument(r->p, x, stored);
-    add_argument(r->p, x, sdb__source_column(r->p, source, key_column(source)));
-    add_expressions(r, x, source, stored->column);
+    if (!source || !source->table) return;
+    if (source->table->is_stale && sdb__current_value_resolve(r, x, source)) return;
+    if (!sdb__column_may_have_failed(source->table, column)) return;
+    sdb__column_wrap(r->p, x, source, &checked_column);
+    if (r->p->status == SDB_OK) add_expressions(r, x, source, column);
 }

@@ -29,6 +29,12 @@ static inline bool status_is_failed_value(sdb_status status)
 /* Whether a stored NULL may stand for a failed value. `column` may be any number. */
 bool sdb__column_may_have_failed(const struct table *table, int column);
 
+/*
+ * Makes a column of `source` a call with the column's type. Its first arguments are the stored
+ * value, and one that is NULL only if an outer join has no row.
+ */
+void sdb__column_wrap(struct parse *p, struct expr *x, const struct source *source,
+                      const struct function *function);
 /* If `x` reads such a column of a source of `core`, makes it raise the error of a failed value. */
 void sdb__check_failed_column(struct resolver *r, struct expr *x, const struct select *core);
 

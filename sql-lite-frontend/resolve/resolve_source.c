@@ -14,7 +14,6 @@
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/schema_trust.h"
 #include "sql-lite-frontend/resolve/source_calls.h"
-#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
@@ -51,6 +50,14 @@ static bool may_open(struct resolver *r, const struct source *source, const stru
     return false;
 }
 
+/* Whether a materialized view's query has to run, because it or a table of it awaits migration. */
+static bool is_outdated(const struct schema *schema, const struct table *view)
+{
+    return view->is_stale ||
+           (schema->outdated_entries && view->materialization == MATERIALIZED_CURRENT &&
+            sdb__stored_views.reads_stale_table(schema, view));
+}
+
 static void resolve_view(struct resolver *r, struct source *source, const struct table *view)
 {
     struct parse own = {.arena = r->p->arena};
@@ -70,10 +77,10 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
     if (!may_open(r, source, view)) return;
     (void)sdb__nesting_begin(&inner);
     own.status = sdb__parse_statement(r->p->arena, view->text, strlen(view->text), &own, &size);
-    if (own.status == SDB_OK && view->materialization && view_is_readable(r->schema, view)) {
+    if (own.status == SDB_OK && view->materialization && !is_outdated(r->schema, view)) {
         source->select = sdb__stored_views.resolve(&inner, source, view);
     } else if (own.status == SDB_OK) {
-        inner.builtins_only = view->is_stale;
+        inner.builtins_only = view->materialization;
         source->select = own.statement->definition->select;
         sdb__resolve_select(&inner, source->select, NULL, NULL);
         sdb__collation_check_result(&inner, source->select);
@@ -152,7 +159,7 @@ static void find_index(struct resolver *r, struct source *source, const struct t
     source->insists = !resolver_is_stored(r) && !table->is_view;
     for (const struct index *i = table->indexes; i; i = i->next) {
         if (sdb__name_compare(i->name, source->indexed_by) != 0) continue;
-        if (index_may_be_required(r->schema, i)) return;
+        if (i->state == INDEX_READY) return;
         source->indexed_by = NULL; /* the table is scanned until the index is rebuilt */
         source->insists = false;
         source->not_indexed = true;

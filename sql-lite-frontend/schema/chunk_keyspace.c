@@ -5,9 +5,6 @@
  * The keyspace is created by a commit of its own when the table gets its first large value. No
  * schema entry names it, so that changes no schema and conflicts with no writer. Each writer of a
  * chunk requests the feature bit, which its commit stores.
- *
- * Release 0.5.0 takes the keyspace for a sign of that bit, and would fill it without setting the
- * bit. So a keyspace that is created before the bit is *early* (early_chunks.h).
  */
 #include <assert.h>
 #include <string.h>
@@ -19,7 +16,6 @@
 #include "index/kv/core/keyspace.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/txn_features.h"
-#include "sql-lite-frontend/legacy/schema/early_chunks.h"
 #include "sql-lite-frontend/schema/chunks.h"
 
 void sdb__chunk_keyspace_name(const sdb_keyspace *rows, char out[SDB_KEYSPACE_NAME_MAX + 1])
@@ -89,14 +85,11 @@ sdb_status sdb__chunks_prepare(struct chunked_row *row, bool *out_is_allowed)
     *out_is_allowed = false;
     TRY(read_inline_setting(row->txn, &is_inline));
     if (is_inline || !may_have_chunks(row)) return SDB_OK;
-    TRY(sdb__txn_try_feature(row->txn, FEATURE_SQL_CHUNKS, out_is_allowed));
-    if (!*out_is_allowed) return SDB_OK; /* a member or replica could not read chunks */
-    if (sdb__txn_pending_features(row->txn) & FEATURE_SQL_CHUNKS)
-        TRY(sdb__early_chunks_allow(row->txn, row->table->keyspace, out_is_allowed));
-    if (!*out_is_allowed) return SDB_OK;
+    TRY(sdb__txn_need_feature(row->txn, FEATURE_SQL_CHUNKS));
+    *out_is_allowed = true;
     if (!row->chunks) row->chunks = sdb__chunk_keyspace(row->txn, row->table->keyspace);
     if (!row->chunks) return create_chunk_keyspace(row);
-    /* An early keyspace that was dropped after the snapshot hides any later one of its name. */
+    /* A keyspace that was dropped after the snapshot hides any later one of its name. */
     *out_is_allowed = !atomic_load(&row->chunks->dropped);
     return SDB_OK;
 }

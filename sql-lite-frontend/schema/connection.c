@@ -2,6 +2,7 @@
 /* connection.c: keeps the schema of a connection current, and reads its switches. */
 #include "sql-lite-frontend/schema/connection.h"
 
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/process_version.h"
 #include "engine/base/status.h"
@@ -40,6 +41,11 @@ static sdb_status is_current(struct sdb_sql *sql, sdb_txn *const *txns, bool *ou
         uint64_t sight = txns[i] ? sdb__txn_base(txns[i]) : 0;
 
         if (!txns[i] || (sight && sight == sql->schema->sights[i])) continue;
+        if (SELDOM(sql->schema->has_one_sight[i])) {
+            sql->has_outlived_sight = true;
+            *out = false;
+            return SDB_OK;
+        }
         TRY(sdb__schema_version(sql->databases[i].db, txns[i], &version));
         *out = version == sql->schema->versions[i];
         if (!*out) return SDB_OK;

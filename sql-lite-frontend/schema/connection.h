@@ -113,33 +113,14 @@ struct sql_locking {
     struct database_uses planned; /* by the statement that is being planned */
 };
 
-/* What a table needs before a statement can write to it. */
-enum table_change {
-    TABLE_UNCHANGED,
-    TABLE_MIGRATES,    /* its stored results are recomputed */
-    KEY_KEEPS_ZEROS,   /* a TIMESTAMP key takes the old form, for the rows of a dump */
-    KEY_HAS_DUPLICATES /* a UNIQUE index gets the duplicates flag, for the rows of a dump */
-};
-
-/* Old formats, and the statement that is running (legacy/api/migrate.h). */
-struct migration_state {
-    struct table_request {
-        enum table_change change;
-        int database;
-        uint32_t table_id, index_id; /* index_id 0: the primary key */
-    } request, deferred;             /* the latter is carried out after the statement */
-    uint64_t effects;            /* the connection's, when the statement began */
-    unsigned new_index_changes;  /* a bit for each table_change that CREATE INDEX has asked for */
-    unsigned old_time_databases; /* a bit for each that had only old keys when ALTER TABLE began */
-    bool may_restart;            /* requests are served: the statement is undone and runs again */
-    bool may_assume;             /* what is planned has its stale indexes verified before it runs */
-    bool keeps_duplicates;       /* an old index that is filled again keeps all its spellings */
-    bool is_dump_statement;      /* its rows may be those of a dump (legacy/dml/dump_rows.h) */
-    struct dump_state {          /* until a transaction ends */
-        enum { DUMP_NONE, DUMP_POSSIBLE, DUMP_DECLARED } mode;
-        bool has_other_write;    /* one that no dump has */
-        bool names_dialect;      /* it has chosen SQLite's, as dumps of standard databases do */
-    } dump;
+/* A text dump that is being loaded (legacy/exec/dump_mode.h), until a transaction ends. */
+struct dump_state {
+    enum { DUMP_NONE, DUMP_POSSIBLE, DUMP_DECLARED } mode;
+    bool has_other_write; /* one that no dump has */
+    bool names_dialect;   /* it has chosen SQLite's, as dumps of standard databases do */
+    bool has_statement;   /* the rows of the running statement may be the dump's */
+    uint32_t equal_key;   /* not 0: the entry whose key must hold equal rows for that statement */
+    int equal_key_database;
 };
 
 /* The settings that can change a query. Readers copy and compare its bytes (reader_profile.h). */
@@ -158,7 +139,7 @@ struct sql_pragmas {
 
 struct sdb_sql {
     uint64_t version; /* see session_changed; never 0 */
-    struct migration_state migration;
+    struct dump_state dump;
     struct hooks hooks;
     struct methods methods;
     struct sql_locking locking;
@@ -191,7 +172,8 @@ struct sdb_sql {
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */
     int depth;                 /* of statements that run within others */
     int no_triggers;           /* > 0: what is planned runs none */
-    bool is_migrating;         /* STATEMENT_WIDEN recomputes generated columns (migrate.c) */
+    bool is_migrating;         /* outdated data is compared or rebuilt (legacy/api/migrate.h) */
+    bool has_outlived_sight;   /* a commit has ended a schema that `has_one_sight` */
     bool is_converting;        /* user-defined collations are only placeholders (files/convert) */
     bool is_judging;           /* sdb__nested_judge plans, with this trigger alone: */
     const struct trigger *judged;

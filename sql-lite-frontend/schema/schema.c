@@ -2,8 +2,7 @@
 /* schema.c: the entries of the schema, read and written. define.c makes tables of their texts. */
 #include "engine/sync/stack.h"
 #include "index/kv/core/txn_features.h"
-#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
-#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
+#include "sql-lite-frontend/legacy/schema/outdated.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 #include <assert.h>
@@ -18,13 +17,12 @@
 #include "engine/pager/superblock.h"
 #include "engine/value/record.h"
 #include "sql-lite-frontend/schema/schema_copy.h"
-#include "sql-lite-frontend/legacy/schema/semantics.h"
 
 enum {
     FIELD_KIND, FIELD_NAME, FIELD_TABLE, FIELD_KEYSPACE, FIELD_TEXT,
     /* Integers. Most entries end before them. */
     FIELD_SEMANTICS, FIELD_DUPLICATES, FIELD_BUILTINS, FIELD_NOCASE, FIELD_TIME_KEYS,
-    FIELDS
+    FIELD_EQUAL_KEYS, FIELDS
 };
 
 static sdb_slice key_of(uint32_t id, uint32_t *room)
@@ -38,37 +36,38 @@ static sdb_status open_keyspace(sdb_db *db, unsigned flags, sdb_keyspace **out)
     return sdb_keyspace_open(db, SCHEMA_KEYSPACE, flags, out);
 }
 
+/* 0: the entry needs none. */
+static int version_to_store(const struct made *made, int builtins)
+{
+    if (made->has_old_results) return made->semantics;
+    if (sdb__semantics_may_store_results(&made->entry)) return SQL_SEMANTICS_VERSION;
+    return made->is_flagged || builtins;
+}
+
 sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
 {
     const struct entry *entry = &made->entry;
-    const enum index_state state = (enum index_state)made->data_state;
     const int builtins = sdb__semantics_calls_new_name(entry) & ~made->needs_program;
-    const char *const fields[FIELD_SEMANTICS] = {entry->kind, entry->name, entry->table,
-                                                 entry->keyspace, entry->text};
-    int version = made->semantics;
+    const int version = version_to_store(made, builtins);
+    const char *const texts[FIELD_SEMANTICS] = {entry->kind, entry->name, entry->table,
+                                                entry->keyspace, entry->text};
+    const int numbers[FIELDS] = {
+        [FIELD_SEMANTICS] = version, [FIELD_DUPLICATES] = made->is_flagged,
+        [FIELD_BUILTINS] = builtins, [FIELD_TIME_KEYS] = entry->has_time_mark,
+        [FIELD_NOCASE] = !made->is_nocase_unchecked && entry_names_nocase(entry),
+        [FIELD_EQUAL_KEYS] = made->has_equal_keys};
     unsigned count = FIELDS;
     struct value values[FIELDS];
     struct buffer record = {0};
     sdb_keyspace *keyspace;
-    uint32_t room, features;
+    uint32_t room, features = version ? sdb__schema_semantics_features(version) : 0;
     sdb_status status;
 
-    if (state != INDEX_STALE) TRY(sdb__semantics_stored(db, txn, entry, true, &version));
-    if (made->index && made->index->table->is_view) version = SEMANTICS_MODIFIERS; /* for its bit */
-    const bool is_marked = state == INDEX_DUPLICATES || version || builtins;
     for (int i = 0; i < FIELD_SEMANTICS; i++)
-        values[i] = fields[i] ? value_text(fields[i], strlen(fields[i])) : value_null();
-    values[FIELD_SEMANTICS] =
-        value_int(version || state == INDEX_STALE ? version : SEMANTICS_FUNCTIONS);
-    values[FIELD_DUPLICATES] = value_int(state == INDEX_DUPLICATES);
-    values[FIELD_BUILTINS] = builtins ? value_int(builtins) : value_null();
-    values[FIELD_NOCASE] = value_int(!made->is_nocase_unchecked && entry_names_nocase(entry));
-    values[FIELD_TIME_KEYS] = value_int(1);
-    if (!is_marked) values[FIELD_SEMANTICS] = value_null();
-    if (!entry->has_time_mark) count = FIELD_TIME_KEYS;
-    if (!entry->has_time_mark && !values[FIELD_NOCASE].i)
-        count = builtins ? FIELD_NOCASE : is_marked ? FIELD_BUILTINS : FIELD_SEMANTICS;
-    features = is_marked ? sdb__schema_semantics_features(version) : 0;
+        values[i] = texts[i] ? value_text(texts[i], strlen(texts[i])) : value_null();
+    for (int i = FIELD_SEMANTICS; i < FIELDS; i++)
+        values[i] = numbers[i] ? value_int(numbers[i]) : value_null();
+    while (count > FIELD_SEMANTICS && !numbers[count - 1]) count--;
     TRY(sdb__schema_syntax_features(entry, builtins, &features));
     TRY(sdb__txn_need_feature(txn, features));
     TRY(open_keyspace(db, 0, &keyspace));
@@ -113,7 +112,7 @@ static bool has_types(const struct value fields[FIELDS])
 static sdb_status read_fields(sdb_slice key, sdb_slice value, uint32_t *out_id,
                               struct value fields[FIELDS])
 {
-    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9};
+    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10};
     const struct value missing[FIELDS] = {{.type = VALUE_NULL}};
     struct value *at[FIELDS];
 
@@ -151,29 +150,28 @@ static sdb_status keep_entry(struct arena *arena, const struct value fields[FIEL
     return keep_text(arena, &fields[FIELD_TEXT], &out->text);
 }
 
-static enum index_state state_of(const struct value fields[FIELDS], int semantics_needed)
+/* `before` has the same texts, or is NULL. It spares the searches of those. */
+static void read_marks(const struct value fields[FIELDS], const struct made *before,
+                       struct made *made)
 {
-    if (sdb__value_integer(&fields[FIELD_SEMANTICS]) < semantics_needed) return INDEX_STALE;
-    return sdb__value_integer(&fields[FIELD_DUPLICATES]) ? INDEX_DUPLICATES : INDEX_READY;
-}
+    const struct entry *entry = &made->entry;
 
-/* A stale entry does not show its duplicates flag, so no writer may take it for maintainable. */
-static int stored_semantics(const struct value fields[FIELDS], int semantics_needed)
-{
-    const int version = (int)sdb__value_integer(&fields[FIELD_SEMANTICS]);
-
-    return semantics_needed >= SEMANTICS_COMPARISONS && version < semantics_needed &&
-                   sdb__value_integer(&fields[FIELD_DUPLICATES]) ? -1 : version;
-}
-
-static uint8_t calls_program(const struct entry *e, const struct value fields[FIELDS])
-{
-    return sdb__semantics_calls_new_name(e) & (uint8_t)~sdb__value_integer(&fields[FIELD_BUILTINS]);
-}
-
-static bool lacks_nocase_check(const struct entry *entry, const struct value fields[FIELDS])
-{
-    return !sdb__value_integer(&fields[FIELD_NOCASE]) && entry_names_nocase(entry);
+    made->semantics = (int)sdb__value_integer(&fields[FIELD_SEMANTICS]);
+    made->is_flagged = sdb__value_integer(&fields[FIELD_DUPLICATES]);
+    made->has_equal_keys = sdb__value_integer(&fields[FIELD_EQUAL_KEYS]);
+    made->entry.has_time_mark = sdb__value_integer(&fields[FIELD_TIME_KEYS]);
+    if (before && before->semantics == made->semantics)
+        made->has_old_results = before->has_old_results;
+    else
+        made->has_old_results = made->semantics == SEMANTICS_INVALID ||
+                                (made->semantics < SQL_SEMANTICS_VERSION &&
+                                 sdb__semantics_may_store_results(entry));
+    if (!before || before->needs_program)
+        made->needs_program = sdb__semantics_calls_new_name(entry) &
+                              (uint8_t)~sdb__value_integer(&fields[FIELD_BUILTINS]);
+    made->is_nocase_unchecked = (!before || before->is_nocase_unchecked || made->has_equal_keys) &&
+                                !sdb__value_integer(&fields[FIELD_NOCASE]) &&
+                                entry_names_nocase(entry);
 }
 
 sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena, struct entry *out)
@@ -196,7 +194,7 @@ sdb_status sdb__schema_record_features(sdb_db *db, const char *keyspace, sdb_sli
     if (strcmp(keyspace, SCHEMA_KEYSPACE) != 0) return SDB_OK;
     if (sdb__schema_header_is_standard(key, value)) *out = FEATURE_SQL_STANDARD;
     if (*out || read_fields(key, value, &entry.id, fields) != SDB_OK) return SDB_OK;
-    if (fields[FIELD_SEMANTICS].type == VALUE_INT)
+    if (sdb__value_integer(&fields[FIELD_SEMANTICS]))
         *out = sdb__schema_semantics_features((int)fields[FIELD_SEMANTICS].i);
     if (sdb__value_integer(&fields[FIELD_TIME_KEYS])) *out |= FEATURE_SQL_TIME_KEYS;
     status = keep_entry(&arena, fields, &entry);
@@ -207,62 +205,35 @@ sdb_status sdb__schema_record_features(sdb_db *db, const char *keyspace, sdb_sli
     return status;
 }
 
-/*
- * While a cluster has a member of release 0.3.0, a new entry gets that release's version, and is
- * filled under its rules (stale_results.h). An index method may fill its index in other ways.
- */
-static sdb_status new_state(sdb_db *db, sdb_txn *txn, struct made *made)
-{
-    int needed;
-
-    TRY(sdb__semantics_stored(db, txn, &made->entry, false, &needed));
-    if (needed != SEMANTICS_COMPARISONS || sdb__semantics_mentions(made->entry.text, "using") ||
-        sdb__db_may_use_feature(db, FEATURE_SQL_TIME_KEYS))
-        return SDB_OK;
-    made->data_state = INDEX_STALE;
-    made->semantics = SEMANTICS_TYPES;
-    return SDB_OK;
-}
-
-/* Gives `made` the state and flags of the stored entry with its number, or those of a new one. */
-static sdb_status stored_state(sdb_db *db, sdb_txn *txn, struct made *made)
+/* Gives `made` the marks of the stored entry with its number, if there is one. */
+static sdb_status inherit_marks(sdb_db *db, sdb_txn *txn, struct made *made)
 {
     struct arena arena = {.allocator = sdb__db_allocator(db)};
+    struct entry entry = made->entry;
     struct value fields[FIELDS];
-    struct entry entry;
     sdb_keyspace *keyspace;
     sdb_slice value;
     uint32_t room;
-    const sdb_slice key = key_of(made->entry.id, &room);
-    int needed, needed_now = 0;
+    const sdb_slice key = key_of(entry.id, &room);
     sdb_status status;
 
     TRY(open_keyspace(db, 0, &keyspace));
     status = sdb_get(txn, keyspace, key, &value);
-    if (status != SDB_OK) return status == SDB_NOTFOUND ? new_state(db, txn, made) : status;
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     TRY(read_fields(key, value, &entry.id, fields));
-    status = keep_entry(&arena, fields, &entry);
-    if (status == SDB_OK) status = sdb__semantics_stored(db, txn, &entry, false, &needed);
-    /* After a rename, only one of an index's two texts fits the stored text of its table. */
-    if (status == SDB_OK && strcmp(entry.kind, "index") == 0)
-        status = sdb__semantics_stored(db, txn, &made->entry, false, &needed_now);
-    if (status == SDB_OK) {
-        if (needed_now > needed) needed = needed_now;
-        made->data_state = (uint8_t)state_of(fields, needed);
-        made->semantics = stored_semantics(fields, needed);
-        made->needs_program = calls_program(&entry, fields);
-        made->is_nocase_unchecked = lacks_nocase_check(&entry, fields);
-        made->entry.has_time_mark = entry.has_time_mark;
-    }
+    status = keep_entry(&arena, fields, &made->entry);
+    if (status == SDB_OK) read_marks(fields, NULL, made);
+    entry.has_time_mark = made->entry.has_time_mark;
+    made->entry = entry;
     sdb__arena_done(&arena);
     return status;
 }
 
 sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry)
 {
-    struct made made = {.entry = *entry, .data_state = INDEX_READY};
+    struct made made = {.entry = *entry};
 
-    TRY(stored_state(db, txn, &made));
+    TRY(inherit_marks(db, txn, &made));
     return sdb__schema_write(db, txn, &made);
 }
 
@@ -274,8 +245,9 @@ sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schem
 
     while (made->entry.id != id) made++;
     marked = *made;
-    marked.semantics = -1;
-    marked.data_state = (uint8_t)(state == INDEX_FILLING ? INDEX_READY : state);
+    marked.semantics = SEMANTICS_INVALID;
+    marked.has_old_results = state == INDEX_STALE;
+    marked.is_flagged = state == INDEX_DUPLICATES;
     return sdb__schema_write(db, txn, &marked);
 }
 
@@ -437,10 +409,9 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
         if (made->stack_bytes > made->index->table->stack_bytes)
             made->index->table->stack_bytes = made->stack_bytes;
         made->index->id = entry->id;
-        made->index->state = made->data_state;
-        made->index->verdict.results = RESULTS_UNKNOWN;
         made->index->keyspace = made->keyspace;
-        return sdb__time_keys_collate(p.arena, made);
+        TRY(sdb__time_keys_collate(p.arena, made));
+        return sdb__outdated_set_state(schema, made);
     }
     if (!entry->text) return FAIL(SDB_CORRUPT, "it has no SQL text");
     if (strcmp(entry->kind, "trigger") == 0) return take_trigger(schema, database, made);
@@ -449,9 +420,8 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
     TRY(take_table(schema, database, &p, made, before));
     made->table->stack_bytes = made->stack_bytes;
     made->table->keyspace = made->keyspace;
-    made_set_table_state(made);
-    made->table->verdict.results = RESULTS_UNKNOWN;
     TRY(sdb__time_keys_collate(p.arena, made));
+    TRY(sdb__outdated_set_state(schema, made));
     return sdb__vector_columns_mark(&p, made);
 }
 
@@ -480,9 +450,8 @@ static bool is_same_constraint(const struct made *old, const struct entry *entry
 }
 
 /* Notes an entry. *at: how far it has come in the list of the schema before. */
-static sdb_status read_entry(sdb_db *db, const sdb_txn *txn, struct schema *schema, int database,
-                             sdb_slice key, sdb_slice value, const struct made_list *old,
-                             size_t *at)
+static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int database, sdb_slice key,
+                             sdb_slice value, const struct made_list *old, size_t *at)
 {
     struct made_list *list = &schema->made[database];
     const struct made *before = NULL;
@@ -500,15 +469,9 @@ static sdb_status read_entry(sdb_db *db, const sdb_txn *txn, struct schema *sche
         made.entry = before->entry;
     else
         TRY(keep_entry(&schema->parsed->arena, fields, &made.entry));
-    sdb__semantics_load(db, list, before, &made);
-    made.data_state = (uint8_t)state_of(fields, made.semantics_needed);
-    made.semantics = stored_semantics(fields, made.semantics_needed);
-    made.needs_program = !before || before->needs_program ? calls_program(&made.entry, fields) : 0;
-    made.is_nocase_unchecked =
-        (!before || before->is_nocase_unchecked) && lacks_nocase_check(&made.entry, fields);
-    made.entry.has_time_mark = sdb__value_integer(&fields[FIELD_TIME_KEYS]);
-    sdb__time_keys_find_old(list, &made);
-    schema->stale_entries += made_needs_migration(&made);
+    read_marks(fields, before, &made);
+    sdb__outdated_find_time_keys(list, &made);
+    schema->outdated_entries += made_is_outdated(&made);
     TRY(sdb__mem_reserve(schema->arena.allocator, &list->items, &list->capacity, list->count + 1,
                          sizeof *list->items));
     schema->next_ids[database] = made.entry.id + 1;
@@ -537,7 +500,7 @@ sdb_status sdb__schema_append(sdb_db *db, sdb_txn *txn, struct schema *schema, i
 
     TRY(open_keyspace(db, SDB_KEYSPACE_MUST_EXIST, &keyspace));
     TRY(sdb_get(txn, keyspace, key, &value));
-    return read_entry(db, txn, schema, database, key, value, &none, &at);
+    return read_entry(txn, schema, database, key, value, &none, &at);
 }
 
 /* The indexes of constraints come with their table, their keyspaces with entries of their own. */
@@ -569,13 +532,11 @@ static sdb_status read_all(sdb_db *db, sdb_txn *txn, struct schema *schema, int 
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* made since */
     status = sdb_cursor_seek(cursor, key_of(1, &room), &key, &value);
     while (status == SDB_OK) {
-        status = read_entry(db, txn, schema, database, key, value, old, &at);
+        status = read_entry(txn, schema, database, key, value, old, &at);
         if (status == SDB_OK) status = sdb_cursor_next(cursor, &key, &value);
     }
     sdb_cursor_close(cursor);
-    if (status != SDB_END) return status;
-    sdb__semantics_find_stale_views(db, schema, database);
-    return SDB_OK;
+    return status == SDB_END ? SDB_OK : status;
 }
 
 static sdb_status keep_string(struct arena *arena, const char *text, const char **out)

@@ -70,7 +70,7 @@ struct part {
     const char *own_collation;  /* the name, if `collation` is COLLATION_OWN; otherwise NULL */
     uint8_t collation;
     bool descending;
-    bool is_old_time; /* a TIMESTAMP that keeps its trailing zeros (time_keys.h) */
+    bool is_exact; /* of a primary key: it keeps equal texts apart, so it cannot be searched */
     double alike, alike_of; /* rows with the same key up to here, of how many (estimate.c); 0: ? */
     bool is_typed_text; /* an expression that has text affinity once it is typed */
 };
@@ -106,19 +106,12 @@ static inline bool parts_have_labels(const struct part *parts, unsigned count)
 enum { ROWID = -1, EXPRESSION = -2, REFERENCE_MOST = 32 };
 enum origin { ORIGIN_CREATED, ORIGIN_UNIQUE, ORIGIN_PRIMARY };
 
-/* The planner reads a READY index, and a STALE one that verify_results.c finds to be right. */
+/* The planner reads only a READY index. */
 enum index_state {
     INDEX_READY,
-    INDEX_STALE,      /* holds an earlier release's results; writers do not maintain it */
+    INDEX_STALE,      /* awaits a migration (legacy/schema/outdated.h); writers leave it alone */
     INDEX_DUPLICATES, /* UNIQUE, but existing keys collide: it is stored like a non-unique index */
-    INDEX_FILLING,    /* is being rebuilt; never stored */
     TABLE_HAS_FAILED_VALUES = INDEX_DUPLICATES /* the meaning of that flag in a table's entry */
-};
-
-/* Whether results that an earlier release stored equal the current ones (verify_results.c). */
-struct verdict {
-    enum { RESULTS_UNKNOWN, RESULTS_CURRENT, RESULTS_DIFFER } results;
-    uint64_t epoch, commit; /* sdb__txn_epoch and sdb__txn_base of the comparison */
 };
 
 struct index {
@@ -130,7 +123,6 @@ struct index {
     bool unique;
     uint8_t conflict, origin;
     uint8_t state;            /* enum index_state */
-    struct verdict verdict;
     uint32_t id;
     struct expr *where;       /* of a partial one */
     bool has_expressions;     /* some of its parts are */
@@ -206,8 +198,9 @@ struct table {
     struct reference *references;
     bool is_view, is_kept;    /* is_kept: it was there in the schema before, and is the same */
     uint8_t materialization;  /* of a view; unless it is MATERIALIZED_NO, it has a keyspace */
-    bool is_stale;            /* its generated columns, or a view's rows, have old results */
-    struct verdict verdict;   /* on those, if it has a table engine */
+    bool is_stale;            /* its generated columns, or a view's rows, await a migration */
+    bool has_exact_key;       /* a part of its primary key is_exact */
+    bool is_named, is_examined; /* by a statement; by legacy/api/adopt.c */
     bool has_failed_values;   /* of VIRTUAL columns (resolve/failed_values.h) */
     struct items names;       /* a view's column names, if they are given */
     sdb_keyspace *keyspace;
@@ -251,13 +244,6 @@ static inline bool index_may_use_generated(const struct index *index)
         if (column >= 0 && index->table->columns[column].generated) return true;
     }
     return index->has_expressions || index->where;
-}
-
-/* Whether an index may hold an earlier release's results. */
-static inline bool index_is_stale(const struct index *index)
-{
-    return index->state == INDEX_STALE ||
-           (index->table->is_stale && index_may_use_generated(index));
 }
 
 /* The primary key of a WITHOUT ROWID table as the index that it is. */
@@ -311,8 +297,9 @@ struct schema {
     uint64_t versions[DATABASES_MOST];
     bool is_standard[DATABASES_MOST];     /* PRAGMA dialect */
     uint64_t sights[DATABASES_MOST];      /* of the last readers who saw those; 0: none */
+    bool has_one_sight[DATABASES_MOST];   /* it is valid for no other snapshot than `sights` */
     uint32_t next_ids[DATABASES_MOST];    /* 0: the highest one is taken */
-    unsigned stale_entries;               /* indexes and tables that may be in an old form */
+    unsigned outdated_entries;            /* legacy/schema/outdated.h */
     unsigned migration_tried;             /* 1 + the connection's `settings` at the last attempt */
     unsigned attached; /* that its connection had when it was read */
     unsigned uses; /* of the connection, and of statements that were planned for it */
@@ -430,6 +417,7 @@ static inline struct table *schema_use(struct parse *p, const struct schema *sch
 
     if (p->status == SDB_OK) p->status = sdb__schema_use(schema, database, name, &table);
     if (table) parse_need_stack(p, table->stack_bytes);
+    if (table) table->is_named = true;
     return p->status == SDB_OK ? table : NULL;
 }
 
@@ -437,11 +425,11 @@ static inline struct table *schema_use(struct parse *p, const struct schema *sch
 struct entry {
     uint32_t id;
     const char *kind, *name, *table, *keyspace, *text; /* text: NULL: of a constraint */
-    bool has_time_mark; /* its keys are known not to be old (time_keys.h) */
+    bool has_time_mark; /* its keys are known to have no trailing zeros */
 };
 /* Writes an entry. One that replaces an entry of the same number inherits its state and marks. */
 SDB_MUST_USE sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry);
-/* Records the state of the data of entry `id` of `schema`. */
+/* Records that the data of entry `id` of `schema` is current, or with INDEX_STALE invalid. */
 SDB_MUST_USE sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema,
                                          int database, uint32_t id, enum index_state state);
 SDB_MUST_USE sdb_status sdb__schema_del(sdb_db *db, sdb_txn *txn, uint32_t id);

@@ -5,6 +5,8 @@
 
 #include "sql-lite-frontend/schema/schema.h"
 
+enum { SEMANTICS_INVALID = -1 };
+
 /* An entry and the object that it defines. A DROPPED one keeps only its id and its position. */
 struct made {
     struct entry entry;
@@ -15,29 +17,21 @@ struct made {
     struct index *index;
     struct trigger *trigger;
     struct name_node *names;             /* its nodes in schema->lookup */
-    int semantics_needed;                /* set by sdb__semantics_load() */
-    bool has_exact_semantics;            /* the syntax tree decided that (corrections.h) */
-    int semantics;                       /* the version that a stale one has; -1: marked stale */
-    uint8_t data_state;                  /* enum index_state, also for a table */
+    int semantics;                       /* its stored version, 0, or SEMANTICS_INVALID */
+    bool is_flagged;                     /* an index has duplicates, or a table failed values */
+    bool has_equal_keys;                 /* its primary key stays exact, to hold them */
+    bool has_old_results;                /* these three make it outdated (outdated.h) */
+    bool is_nocase_unchecked, is_time_unchecked;
     uint8_t needs_program;               /* NEW_NAMES that it calls, and is older than */
-    bool is_nocase_unchecked;            /* its data may follow the old rule (migrate_keys.c) */
-    uint8_t old_keys, nul_texts;         /* what a scan for that rule found (enum nocase_finding) */
-    bool is_time_unchecked;              /* its keys may be old (time_keys.h) */
     uint32_t stack_bytes;                /* what a pass over its definition takes */
     bool follows_time_table;             /* this or an earlier table may have a TIMESTAMP column */
 };
 
-/* Whether it counts among schema->stale_entries. */
-static inline bool made_needs_migration(const struct made *made)
+/* Whether it counts among schema->outdated_entries. */
+static inline bool made_is_outdated(const struct made *made)
 {
-    return made->data_state == INDEX_STALE || made->is_nocase_unchecked || made->is_time_unchecked;
-}
-
-/* Gives the parsed table the state of its entry. */
-static inline void made_set_table_state(const struct made *made)
-{
-    made->table->is_stale = made->data_state == INDEX_STALE;
-    made->table->has_failed_values = made->data_state == TABLE_HAS_FAILED_VALUES;
+    return made->has_old_results ||
+           ((made->is_nocase_unchecked || made->is_time_unchecked) && !made->has_equal_keys);
 }
 
 /* ---- schema.c ----------------------------------------------------------------------------- */
@@ -66,11 +60,6 @@ SDB_MUST_USE sdb_status sdb__schema_syntax_features(const struct entry *entry, i
 /* The feature bits that results of a semantics version need. */
 uint32_t sdb__schema_semantics_features(int version);
 
-/* ---- schema_find.c ------------------------------------------------------------------------ */
-
-/* The text of the table that `entry` is or belongs to, or NULL. */
-const char *sdb__semantics_table_text(const struct made_list *list, const struct entry *entry);
-
 /* ---- schema_header.c ---------------------------------------------------------------------- */
 
 /* Reads the schema's version and the dialect. Without a schema they are 0 and false. */
@@ -87,7 +76,7 @@ void sdb__schema_link_table(struct schema *schema, struct table *table);
 
 /* ---- time_keys.c -------------------------------------------------------------------------- */
 
-/* Gives the TIMESTAMP parts of a parsed table or index the collation of its stored keys. */
+/* Gives the TIMESTAMP parts of a parsed table or index their collation. */
 SDB_MUST_USE sdb_status sdb__time_keys_collate(struct arena *arena, const struct made *made);
 
 /* ---- vector_column.c ---------------------------------------------------------------------- */

@@ -161,19 +161,6 @@ int sdb__table_column(const struct table *table, const char *name)
     return ROWID - 1;
 }
 
-const char *sdb__semantics_table_text(const struct made_list *list, const struct entry *entry)
-{
-    if (strcmp(entry->kind, "table") == 0) return entry->text;
-    for (size_t i = list->count; i--;) {
-        const struct made *made = &list->items[i];
-
-        if (made->state != DROPPED && strcmp(made->entry.kind, "table") == 0 &&
-            sdb__name_compare(made->entry.name, entry->table) == 0)
-            return made->entry.text;
-    }
-    return NULL;
-}
-
 int sdb__catalog_of(int database, const char *name)
 {
     static const char *const names[] = {"sqlite_schema", "sqlite_master", "sqlite_temp_schema",

@@ -132,7 +132,7 @@ static sdb_status apply_drop(struct schema *schema, int database, uint32_t id)
     if (made->index && !MUTANT(dropped_index_stays_loaded)) unlink_index(made->index);
     if (made->trigger) unlink_trigger(schema, made->trigger);
     sdb__lookup_remove(schema, made);
-    schema->stale_entries -= made_needs_migration(made);
+    schema->outdated_entries -= made_is_outdated(made);
     schema->log.dropped++;
     *made = (struct made){.entry.id = id, .state = DROPPED};
     while (list->count && list->items[list->count - 1].state == DROPPED) list->count--;

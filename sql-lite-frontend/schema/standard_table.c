@@ -9,7 +9,7 @@
 #include "engine/sync/stack.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
-#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
+#include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/schema/schema_entry.h"

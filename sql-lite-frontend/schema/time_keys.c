@@ -4,9 +4,6 @@
 
 #include <string.h>
 
-#include "engine/pager/superblock.h"
-#include "index/kv/core/above.h"
-#include "index/kv/core/txn_features.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 static bool is_time_column(const struct table *table, int column)
@@ -58,39 +55,23 @@ bool sdb__part_is_time(const struct table *table, const struct part *part)
                       : is_time_column(table, part->column);
 }
 
-sdb_status sdb__time_keys_need_feature(sdb_txn *txn, const struct table *table,
-                                       const struct index *index)
-{
-    const struct part *parts = index ? index->parts : table->key;
-    const unsigned count = index ? index->count : table->key_count;
-
-    for (unsigned i = 0; i < count && !(index ? index->spec : table->spec); i++)
-        if (sdb__part_is_time(table, &parts[i]))
-            return sdb__txn_need_feature(txn, FEATURE_SQL_TIME_KEYS);
-    return SDB_OK;
-}
-
 sdb_status sdb__time_keys_collate(struct arena *arena, const struct made *made)
 {
     struct index *index = made->index;
     struct table *table = index ? index->table : made->table;
     struct part **parts = index ? &index->parts : &table->key, *copy = NULL;
     const unsigned count = index ? index->count : table->key_count;
-    const uint8_t collation = made->is_time_unchecked ? ORDERED_BYTES : ORDERED_TIMESTAMP;
 
     for (unsigned i = 0; i < count && !(index ? index->spec : table->spec); i++) {
         const struct part *part = &(*parts)[i];
 
-        if ((part->collation == collation && part->is_old_time == made->is_time_unchecked) ||
-            !sdb__part_is_time(table, part))
-            continue;
+        if (part->collation == ORDERED_TIMESTAMP || !sdb__part_is_time(table, part)) continue;
         if (!copy) { /* an earlier schema may share the parts */
             copy = sdb__arena_alloc(arena, count * sizeof *copy);
             if (!copy) return SDB_NOMEM;
             *parts = memcpy(copy, *parts, count * sizeof *copy);
         }
-        copy[i].collation = collation;
-        copy[i].is_old_time = made->is_time_unchecked;
+        copy[i].collation = ORDERED_TIMESTAMP;
     }
     return SDB_OK;
 }

@@ -3,8 +3,7 @@
  * time_keys.h: the parts of keys that hold a stored TIMESTAMP.
  *
  * A TIMESTAMP column keeps the trailing zeros of its fraction, and a key leaves them out
- * (ORDERED_TIMESTAMP), so that one instant is one key. legacy/schema/old_time_keys.h has the
- * form of earlier releases.
+ * (ORDERED_TIMESTAMP), so that one instant is one key.
  */
 #ifndef SDB_SQL_SCHEMA_TIME_KEYS_H
 #define SDB_SQL_SCHEMA_TIME_KEYS_H
@@ -14,12 +13,6 @@
 
 /* Whether a part holds a stored TIMESTAMP. The key must not belong to an access method. */
 bool sdb__part_is_time(const struct table *table, const struct part *part);
-/*
- * Requests the feature bit if an index has such a part, or the table's primary key if `index` is
- * NULL. It must precede the commit of an entry with `has_time_mark`.
- */
-SDB_MUST_USE sdb_status sdb__time_keys_need_feature(sdb_txn *txn, const struct table *table,
-                                                    const struct index *index);
 
 /* The collation by which a column compares. */
 static inline enum ordered_text column_order(const struct column *column)

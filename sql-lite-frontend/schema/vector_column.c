@@ -6,7 +6,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
-#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
+#include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 sdb_status sdb__vector_columns_mark(struct parse *p, const struct made *made)

@@ -17,9 +17,6 @@ check()
         "$1: an old dump warns, and says how to get an error"
     run "$sdb" b.sdb "PRAGMA foreign_keys = OFF; PRAGMA loading_dump = OFF; BEGIN; $3; COMMIT"
     is "$status" 1 "$1: that advice works"
-    run "$sdb" :memory: "PRAGMA compatibility = fewer_warnings; PRAGMA foreign_keys = OFF;
-        BEGIN; $3"
-    like "$err" "*is loaded as part of a dump*" "$1: no setting hides the warning"
     "$sdb" a.sdb .dump >a.sql
     is "$(grep -c "^$declared" a.sql)" 1 "$1: a new dump states its need"
     grep -v foreign_keys a.sql >declared.sql
@@ -38,26 +35,31 @@ check "a vector" "vector column" "CREATE TABLE t(v VECTOR(3)); INSERT INTO t VAL
 check "gap filling" "fill gaps" "CREATE TABLE m(at TIMESTAMP) STRICT; CREATE MATERIALIZED VIEW t AS
     SELECT time_bucket_gapfill('1h', at, $ten', $ten') AS hour, count(*) FROM m GROUP BY 1"
 
-# check_0_4 NAME WARNING STATEMENTS: release 0.4.0 ran them, so they also load with its behaviors.
-check_0_4()
-{
-    check "$@"
-    run "$sdb" :memory: "PRAGMA compatibility = '0.4.0'; PRAGMA foreign_keys=OFF; BEGIN; $3; COMMIT"
-    like "$status:$err" "0:*$2*" "$1: loads with compatibility 0.4.0"
-}
-
 last="date(a, 'end of month')"
 days="INSERT INTO t VALUES('2024-01-01'); INSERT INTO t VALUES('2024-01-02')"
-check_0_4 "a difference of times" "fails a CHECK" "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP,
+check "a difference of times" "fails a CHECK" "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP,
     CHECK (b - a >= 0)) STRICT; INSERT INTO t VALUES($ten', '2024-01-02 10:00:00')"
-check_0_4 "a new modifier" "fails a CHECK" "CREATE TABLE t(a, CHECK (a = $last)); $days"
-check_0_4 "a CHECK of its result" "fails a CHECK" \
+check "a new modifier" "fails a CHECK" "CREATE TABLE t(a, CHECK (a = $last)); $days"
+check "a CHECK of its result" "fails a CHECK" \
     "CREATE TABLE t(a, g AS ($last), CHECK (a = g)); $days"
-check_0_4 "an index of it" "two rows are equal" \
+check "an index of it" "two rows are equal" \
     "CREATE TABLE t(a); $days; CREATE UNIQUE INDEX i ON t($last)"
-check_0_4 "a key of its result" "two rows are equal" "CREATE TABLE t(a, g AS ($last) UNIQUE); $days"
-check_0_4 "a copied vector column" "vector column" "CREATE TABLE old(v); INSERT INTO old VALUES
+check "a key of its result" "two rows are equal" "CREATE TABLE t(a, g AS ($last) UNIQUE); $days"
+check "a copied vector column" "vector column" "CREATE TABLE old(v); INSERT INTO old VALUES
     ('hello'), ('[1]'); CREATE TABLE t(v VECTOR(3)); INSERT INTO t(v) SELECT v FROM old"
+
+check "a corrected function" "fails a CHECK" \
+    "CREATE TABLE t(a, CHECK (round(a, 1) = 1.2)); INSERT INTO t VALUES(1.25)"
+check "NOCASE keys with a NUL" "two rows are equal" \
+    "CREATE TABLE t(k TEXT COLLATE NOCASE PRIMARY KEY, v) WITHOUT ROWID;
+    INSERT INTO t VALUES(CAST(x'610062' AS TEXT), 1); INSERT INTO t VALUES(CAST(x'610063' AS TEXT), 2)"
+for script in "t(a CHECK (length(a) > 1)); INSERT INTO t VALUES('a')" \
+    "t(a COLLATE NOCASE UNIQUE); INSERT INTO t VALUES('a'); INSERT INTO t VALUES('A')" \
+    "t(a); INSERT INTO t VALUES('a'); INSERT INTO t VALUES('A'); CREATE UNIQUE INDEX i ON t(lower(a))"
+do
+    run "$sdb" :memory: "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE $script"
+    like "$status:$err" "1:*constraint failed*" "no release accepted this: $script"
+done
 
 table="TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, at TIMESTAMP UNIQUE, n INT, m INT,
     CHECK (n - m >= 0)) STRICT"

@@ -45,6 +45,14 @@ static void open_golden(const char *name)
     OK(sdb_sql_open(db, NULL, &sql));
 }
 
+/* Opens it so that it cannot be migrated. */
+static void open_unmigrated(const char *name, bool is_readonly)
+{
+    if (is_readonly) options.flags |= SDB_OPEN_READONLY;
+    open_golden(name);
+    if (!is_readonly) DO("PRAGMA query_only = ON");
+}
+
 static bool is_newer(void)
 {
     return sdb__pager_superblock(db->pager)->features & FEATURE_SQL_KEYS;
@@ -93,7 +101,6 @@ START_TEST(old_nocase_keys_are_migrated)
     open_golden("nocase1.sdb");
     if (_i == 1) DO("BEGIN; DELETE FROM e; ROLLBACK");
     if (_i == 2) DO("BEGIN; ALTER TABLE w ADD more; COMMIT");
-    DO("DELETE FROM t WHERE 0; DELETE FROM w WHERE 0");
     for (int round = 0; round < 2; round++) {
         GIVES("SELECT count(*) FROM t INDEXED BY by_a GROUP BY a ORDER BY a", "2;1");
         GIVES("SELECT b FROM t INDEXED BY by_a WHERE a > char(97, 0, 109)", "x");
@@ -108,8 +115,7 @@ END_TEST
 
 START_TEST(old_nocase_keys_give_right_results_without_a_migration)
 {
-    if (_i) options.flags |= SDB_OPEN_READONLY;
-    open_golden("nocase1.sdb");
+    open_unmigrated("nocase1.sdb", _i);
     GIVES("SELECT count(*) FROM t INDEXED BY by_a GROUP BY a ORDER BY a", "2;1");
     GIVES("SELECT hex(max(a)) FROM t", "61006262");
     GIVES("SELECT rowid FROM t WHERE a = b", "1");
@@ -127,24 +133,23 @@ START_TEST(nocase_keys_that_became_equal_keep_their_rows)
     open_golden("nocase1.sdb");
     GIVES("SELECT b FROM e; SELECT v FROM clash", "b;c;1;2");
     GIVES("SELECT count(*) FROM clash GROUP BY k; SELECT v FROM clash ORDER BY k, -v", "2;2;1");
-    BALKS("REINDEX", "table 'clash' has NOCASE primary keys");
-    BALKS("DELETE FROM clash WHERE v = 1; REINDEX", "index 'joined' has duplicate");
-    GIVES("DELETE FROM e WHERE b = 'b'; REINDEX; PRAGMA integrity_check", "ok");
+    BALKS("REINDEX", "index 'joined' has duplicate");
+    BALKS("DELETE FROM e WHERE b = 'b'; REINDEX", "table 'clash' has equal primary keys");
+    BALKS("INSERT INTO clash VALUES (char(65, 0, 113), 3)", "UNIQUE constraint failed: clash.k");
+    DO("INSERT INTO clash VALUES (char(97, 0, 113, 113), 3); DELETE FROM clash WHERE v = 3");
+    GIVES("DELETE FROM clash WHERE v = 1; REINDEX; PRAGMA integrity_check", "ok");
     GIVES("SELECT v FROM clash WHERE k >= char(97, 0, 122)", "2");
 }
 END_TEST
 
-START_TEST(nocase_keys_without_a_nul_are_checked_once_and_need_no_feature)
+START_TEST(nocase_keys_without_a_nul_are_checked_once)
 {
-    uint32_t features;
     char *version;
 
     open_golden("sql1.sdb");
-    features = sdb__pager_superblock(db->pager)->features;
     version = strdup(sql_rows(sql, "DELETE FROM t WHERE 0; PRAGMA schema_version"));
     lose_power();
     GIVES("DELETE FROM t WHERE 0; PRAGMA schema_version", version);
-    ck_assert_uint_eq(sdb__pager_superblock(db->pager)->features, features);
     free(version);
 }
 END_TEST
@@ -171,8 +176,7 @@ static void expect_times_are_found(void)
 
 START_TEST(old_timestamp_keys_give_right_results_without_a_migration)
 {
-    if (_i) options.flags |= SDB_OPEN_READONLY;
-    open_golden("times1.sdb");
+    open_unmigrated("times1.sdb", _i);
     expect_times_are_found();
     ck_assert(!has_time_keys());
 }
@@ -182,10 +186,9 @@ START_TEST(old_timestamp_keys_are_migrated)
 {
     open_golden("times1.sdb");
     if (_i) { /* the migration joins a transaction, and is rolled back with it */
-        BALKS("BEGIN; REINDEX", "equal primary keys");
+        DO("PRAGMA query_only = ON; BEGIN; PRAGMA query_only = OFF");
         DO("DELETE FROM w WHERE at = " TEN "'; ALTER TABLE meter RENAME TO m; ROLLBACK");
     }
-    BALKS("REINDEX", "equal primary keys");
     for (int round = 0; round < 2; round++) {
         expect_times_are_found();
         BALKS("INSERT INTO meter VALUES (" TEN "', 3)", "UNIQUE constraint failed: meter.at");
@@ -208,7 +211,7 @@ START_TEST(timestamp_keys_that_became_equal_keep_their_rows_and_are_named)
                      "rows (rowid 1) and (rowid 2) of table twice have equal keys"));
     ck_assert(strstr(sql_rows(sql, "PRAGMA integrity_check"),
                      "clash has equal primary keys (2, " TEN ".0') and (2, " TEN ".00')"));
-    BALKS("REINDEX", "'clash' has equal primary keys (2, " TEN ".0') and (2, " TEN ".00')");
+    BALKS("REINDEX", "has duplicate keys");
     BALKS("INSERT INTO twice VALUES (" TEN ".0', 3)", "UNIQUE constraint failed: twice.at");
     BALKS("INSERT INTO clash VALUES (1, " TEN "', NULL)", "UNIQUE constraint failed: clash.id");
     BALKS("INSERT INTO clash VALUES (3, " TEN "', '2024-06-01')", "failed: clash.seen");
@@ -217,8 +220,10 @@ START_TEST(timestamp_keys_that_became_equal_keep_their_rows_and_are_named)
     DO("UPDATE clash SET at = " TEN ".000' WHERE id = 3");
     DO("INSERT INTO clash VALUES (1, " TEN "', NULL) ON CONFLICT DO UPDATE SET id = 4");
     GIVES("SELECT id, substr(at, 20) FROM clash", "2|.0;2|.00;3|.000;4|.0");
-    BALKS("DELETE FROM clash WHERE CAST(at AS TEXT) = " TEN ".00'; REINDEX", "has duplicate keys");
-    GIVES("DELETE FROM twice WHERE rowid = 1; REINDEX; PRAGMA integrity_check", "ok");
+    BALKS("DELETE FROM twice WHERE rowid = 1; REINDEX",
+          "'clash' has equal primary keys (2, " TEN ".0') and (2, " TEN ".00')");
+    DO("DELETE FROM clash WHERE CAST(at AS TEXT) = " TEN ".00'; REINDEX");
+    GIVES("PRAGMA integrity_check", "ok");
     GIVES("SELECT id FROM clash WHERE at = " TEN "'; SELECT n FROM twice", "2;3;4;2");
 }
 END_TEST
@@ -235,10 +240,7 @@ static void expect_current_comparisons(void)
 
 START_TEST(old_comparisons_are_ignored_without_a_migration)
 {
-    if (_i) options.flags |= SDB_OPEN_READONLY;
-    open_golden("times2.sdb");
-    if (!_i) DO("ALTER TABLE t RENAME a TO z; ALTER TABLE t RENAME TO x; ALTER TABLE x RENAME TO t;"
-                "ALTER TABLE t RENAME z TO a");
+    open_unmigrated("times2.sdb", _i);
     expect_current_comparisons();
     GIVES("SELECT is_same FROM g", "1;0");
     GIVES("SELECT rowid FROM g INDEXED BY by_same WHERE is_same = 1", "1");
@@ -249,7 +251,7 @@ END_TEST
 START_TEST(old_comparisons_are_migrated)
 {
     open_golden("times2.sdb");
-    DO(_i ? "REINDEX" : "UPDATE t SET s = s; DELETE FROM g WHERE 0");
+    if (_i) DO("REINDEX");
     for (int round = 0; round < 2; round++) {
         expect_current_comparisons();
         GIVES("SELECT rowid FROM g INDEXED BY by_same WHERE is_same = 1", "1");
@@ -280,7 +282,7 @@ START_TEST(greatest_and_least_give_one_key_for_one_instant)
 }
 END_TEST
 
-START_TEST(only_timestamp_keys_need_their_feature)
+START_TEST(timestamp_keys_and_stored_results_need_their_feature)
 {
     static const char *const keys[] = {
         "CREATE INDEX by_time ON note(at)", "CREATE TABLE t(at TIMESTAMP UNIQUE) STRICT",
@@ -290,9 +292,7 @@ START_TEST(only_timestamp_keys_need_their_feature)
     char *version;
 
     open_golden("times0.sdb");
-    DO("CREATE INDEX by_day ON note(at::DATE); CREATE TABLE plain(at TIMESTAMP PRIMARY KEY)");
-    DO("CREATE INDEX dated ON note(id) WHERE at IS NOT NULL");
-    DO("CREATE INDEX later ON note(id) WHERE at > '2024-01-01'");
+    DO("CREATE INDEX by_name ON note(name); CREATE TABLE plain(at TIMESTAMP PRIMARY KEY)");
     version = strdup(sql_rows(sql, "PRAGMA schema_version"));
     lose_power();
     DO("DELETE FROM note");
@@ -406,7 +406,7 @@ int main(void)
     tcase_add_loop_test(cases, old_nocase_keys_are_migrated, 0, 3);
     tcase_add_loop_test(cases, old_nocase_keys_give_right_results_without_a_migration, 0, 2);
     tcase_add_test(cases, nocase_keys_that_became_equal_keep_their_rows);
-    tcase_add_test(cases, nocase_keys_without_a_nul_are_checked_once_and_need_no_feature);
+    tcase_add_test(cases, nocase_keys_without_a_nul_are_checked_once);
     tcase_add_loop_test(cases, old_timestamp_keys_give_right_results_without_a_migration, 0, 2);
     tcase_add_loop_test(cases, old_timestamp_keys_are_migrated, 0, 2);
     tcase_add_test(cases, timestamp_keys_that_became_equal_keep_their_rows_and_are_named);
@@ -414,7 +414,7 @@ int main(void)
     tcase_add_loop_test(cases, old_comparisons_are_migrated, 0, 2);
     tcase_add_test(cases, a_definition_compares_a_decimal_with_a_blob_as_before);
     tcase_add_loop_test(cases, greatest_and_least_give_one_key_for_one_instant, 0, 2);
-    tcase_add_loop_test(cases, only_timestamp_keys_need_their_feature, 0, 5);
+    tcase_add_loop_test(cases, timestamp_keys_and_stored_results_need_their_feature, 0, 5);
     tcase_add_test(cases, collated_keys_keep_their_encoding);
     tcase_add_test(cases, an_old_large_row_is_read_as_it_is_and_converted_when_written);
     tcase_add_test(cases, chunked_values_keep_their_encoding);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_old_times.c: old TIMESTAMP keys (times3.sql) against a migrated copy, and text dumps. */
-#include "engine/pager/superblock.h"
-#include "sql-lite-frontend/api/session.h"
+/* test_old_times.c: keys that can hold equal rows (times3.sql) against plain ones, and dumps. */
+#include "sql-lite-frontend/legacy/api/migrate.h"
 #include "tests/golden/golden_file.h"
 #include "tests/sql/sql_fixture.h"
 
@@ -28,17 +27,25 @@ static void open_copy(struct golden_copy *copy)
     sql = copy->sql;
 }
 
-static bool has_time_feature(const struct golden_copy *copy)
+static void allow_equal_keys(const char *name)
 {
-    return sdb__pager_superblock(copy->db->pager)->features & FEATURE_SQL_TIME_KEYS;
+    OK(sdb__session_look(sql));
+    OK(sdb__schema_parse(sql->schema, NULL));
+    const struct table *table = sdb__schema_table(sql->schema, DATABASE_MAIN, name);
+
+    OK(sdb__migrate_allow_equal(sql, DATABASE_MAIN,
+                                table->without_rowid ? table->id : table->indexes->id));
 }
 
 static void setup(void)
 {
     open_copy(&migrated);
     DO("REINDEX");
-    ck_assert(has_time_feature(&migrated));
     open_copy(&old);
+    DO("REINDEX");
+    allow_equal_keys("w");
+    allow_equal_keys("u");
+    allow_equal_keys("p");
 }
 
 static void close_copy(struct golden_copy *copy)
@@ -50,7 +57,6 @@ static void close_copy(struct golden_copy *copy)
 
 static void teardown(void)
 {
-    ck_assert(!has_time_feature(&old));
     close_copy(&old);
     close_copy(&migrated);
 }
@@ -171,9 +177,9 @@ static const char *const reads[] = {
     "SELECT count(*) FROM c",
 };
 
-START_TEST(old_keys_answer_as_migrated_ones_do)
+START_TEST(keys_for_equal_rows_answer_as_plain_ones_do)
 {
-    state = suite_seed("old_keys_answer_as_migrated_ones_do", 1);
+    state = suite_seed("keys_for_equal_rows_answer_as_plain_ones_do", 1);
     expect_same("PRAGMA foreign_keys = ON; BEGIN");
     for (unsigned step = 0; step < suite_count(1200, 20000); step++) {
         expect_same(PICK(writes));
@@ -198,7 +204,7 @@ static uint64_t rows_visited(const char *text)
     return rows;
 }
 
-START_TEST(old_keys_are_searched)
+START_TEST(migrated_keys_are_searched)
 {
     static const char *const queries[] = {
         "SELECT * FROM r WHERE at = " TEN "' AND v = 1000",
@@ -213,13 +219,12 @@ START_TEST(old_keys_are_searched)
         "SELECT * FROM u a JOIN u b ON a.at = b.at WHERE a.id = 9",
         "UPDATE w SET v = 0 WHERE at = " TEN "' AND g = 1001"};
 
+    sql = migrated.sql;
     DO("INSERT INTO r SELECT value, value % 2, iif(value % 2, " TEN ".0', " TEN "'), value, 1 "
        "FROM generate_series(1, 2000); INSERT INTO w SELECT id, id, at, v FROM r;"
        "INSERT INTO u SELECT id, g, datetime(at, id || ' seconds') || '.00', v, NULL FROM r");
     for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
         ck_assert_msg(rows_visited(queries[i]) <= 25, "%s", queries[i]);
-    ck_assert(strstr(sql_rows(sql, "EXPLAIN QUERY PLAN SELECT at, v FROM r WHERE at = ?"),
-                     "COVERING"));
 }
 END_TEST
 
@@ -228,11 +233,15 @@ START_TEST(a_stale_index_is_searched_if_its_results_are_current)
     static const char *const queries[] = {
         "SELECT a FROM stale WHERE later = '1970-01-01 00:00:30'",
         "SELECT a FROM stale INDEXED BY stale_other WHERE (nullif(a, b) IS NULL) = 1"};
+    struct golden_copy third;
 
+    open_copy(&third);
+    DO("PRAGMA query_only = ON");
     for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
         ck_assert_uint_eq(rows_visited(queries[i]), 1);
     GIVES(queries[0], "1970-01-01 00:00:30");
     GIVES(queries[1], "1970-01-01 00:00:09");
+    close_copy(&third);
 }
 END_TEST
 
@@ -263,7 +272,7 @@ START_TEST(a_current_key_covers_a_time_that_is_only_compared)
 }
 END_TEST
 
-START_TEST(definitions_keep_the_old_form)
+START_TEST(definitions_keep_keys_unique)
 {
     DO("INSERT INTO u VALUES (1, 1, " TEN "', 1, NULL), (2, 2, " TEN ".0', 1, NULL)");
     BALKS("CREATE UNIQUE INDEX once ON u(at)", "UNIQUE constraint failed: u.at");
@@ -324,9 +333,8 @@ START_TEST(a_dump_loads_rows_that_are_refused_now)
         {DUMP "UPDATE earlier SET n = 1;", "INSERT INTO \"t\" VALUES", false},
         {"PRAGMA foreign_keys=OFF; DELETE FROM earlier; BEGIN;", "INSERT INTO t VALUES", false},
         {"PRAGMA foreign_keys=OFF; PRAGMA foreign_keys=ON; BEGIN;", "INSERT INTO t VALUES", false},
-        {"PRAGMA compatibility = '0.4.0';" DUMP, "INSERT INTO \"t\" VALUES", false},
         {"BEGIN; PRAGMA loading_dump = ON;", "INSERT INTO t(a, b) VALUES", true},
-        {"PRAGMA compatibility = '0.4'; pragma \"Foreign_Keys\" ( 0 ); begin;",
+        {"pragma \"Foreign_Keys\" ( 0 ); begin;",
          "insert  into [t] values", true},
         {DUMP, "INSERT INTO \"t\" VALUES", true}};
     const size_t count = sizeof forms / sizeof *forms;
@@ -382,12 +390,12 @@ int main(void)
 
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_set_timeout(cases, suite_count(60, 1200));
-    tcase_add_test(cases, old_keys_answer_as_migrated_ones_do);
-    tcase_add_test(cases, old_keys_are_searched);
+    tcase_add_test(cases, keys_for_equal_rows_answer_as_plain_ones_do);
+    tcase_add_test(cases, migrated_keys_are_searched);
     tcase_add_test(cases, a_stale_index_is_searched_if_its_results_are_current);
     tcase_add_test(cases, a_materialized_view_migrates_its_stale_table);
     tcase_add_test(cases, a_current_key_covers_a_time_that_is_only_compared);
-    tcase_add_test(cases, definitions_keep_the_old_form);
+    tcase_add_test(cases, definitions_keep_keys_unique);
     tcase_add_loop_test(cases, concurrent_writers_cannot_add_two_spellings, 0, 2);
     tcase_add_loop_test(cases, a_dump_loads_rows_that_are_refused_now, 0, 7);
     tcase_add_loop_test(cases, a_dump_has_no_other_exceptions, 0, 6);

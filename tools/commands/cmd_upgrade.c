@@ -77,8 +77,8 @@ static int upgrade_tables(const struct tool *tool, sdb_db *db, bool is_dry, cons
 
     if (status != SDB_OK) return tool_fail_status(tool, status);
     sdb_sql_on_progress(sql, tool_poll_interrupt, NULL);
-    status = sdb__migrate_list(sql, list_table, &list);
-    if (status == SDB_OK && list.count && !is_dry) status = sdb__migrate_reindex(sql, NULL);
+    status = sdb__old_formats_list(sql, list_table, &list);
+    if (status == SDB_OK && list.count && !is_dry) status = sdb__migrate_all(sql);
     if (status == SDB_OK)
         print_tables(&list, list.count && !is_dry);
     else

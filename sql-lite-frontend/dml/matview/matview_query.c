@@ -416,11 +416,10 @@ struct select *sdb__matview_resolve(struct resolver *r, const struct source *nam
     s->store = (struct matview_store_table){
         .table = {.name = view->name, .text = view->text, .schema = view->schema, .id = view->id,
                   .database = view->database, .rowid = ROWID, .keyspace = view->keyspace,
-                  .spec = &s->spec, .is_stale = view->is_stale, .method = &sdb__virtual_tables},
+                  .spec = &s->spec, .method = &sdb__virtual_tables},
         .keys = sdb__matview_own_key(r->p, &s->query.layout),
         .indexed_by = named->indexed_by, .not_indexed = named->not_indexed};
-    if (s->store.keys && !view->is_stale)
-        s->store.keys->next = sdb__matview_index_keys(r->p, view, &s->query);
+    if (s->store.keys) s->store.keys->next = sdb__matview_index_keys(r->p, view, &s->query);
     if (r->p->status == SDB_OK) correct_output(r->p, s->query.output, s->store.keys);
     if (r->p->status != SDB_OK) return NULL;
     r->p->status = sdb__method_connect(r->schema, r->p->arena, &s->store.table, NULL);

@@ -10,7 +10,6 @@
 #include "sql-lite-frontend/dml/matview/matview_query.h"
 #include "sql-lite-frontend/func/analytics/list_members.h"
 #include "sql-lite-frontend/legacy/exec/dump_mode.h"
-#include "sql-lite-frontend/legacy/exec/migrate_request.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
@@ -84,17 +83,13 @@ sdb_status sdb__matview_check_connection(struct sdb_stmt *stmt)
     return c.p.status;
 }
 
-static void check_base_table(struct parse *p, struct sdb_sql *sql, const struct source *source)
+static void check_base_table(struct parse *p, const struct source *source)
 {
     const struct table *table = source->table;
     unsigned uses = 0;
 
     if (!table || table->spec || strncmp(table->name, "sqlite_", strlen("sqlite_")) == 0) {
         sdb__matview_refuse(p, "a source that is not an ordinary row table", source->name);
-        return;
-    }
-    if (table->is_stale && sql && sdb__migrate_may_request(sql)) {
-        p->status = sdb__migrate_request(sql, TABLE_MIGRATES, table, NULL);
         return;
     }
     if (table->is_stale) sdb__matview_refuse(p, "a table that needs REINDEX", table->name);
@@ -164,7 +159,7 @@ void sdb__matview_check_resolved(const struct resolver *r, struct select *select
 
     if (clause) sdb__matview_refuse(p, clause, "");
     for (const struct source *s = select->from.first; s && p->status == SDB_OK; s = s->next)
-        check_base_table(p, r->schema->sql, s);
+        check_base_table(p, s);
     if (p->status == SDB_OK) (void)sdb__select_walk(select, NULL, check_view_expr, p);
 }
 

@@ -196,9 +196,7 @@ const struct value_guard *sdb__value_guards(struct parse *p, const struct select
     const struct table *table = source->table;
     const struct value_guard *guards = NULL;
 
-    if (!table || table->method != &sdb__row_tables || table->is_stale ||
-        !select_has_branches(core))
-        return NULL;
+    if (!table || table->method != &sdb__row_tables || !select_has_branches(core)) return NULL;
     for (int column = 0; column < (int)table->column_count; column++) {
         struct expr *condition = source->columns[column].used && may_have_chunks(table, column)
                                      ? guard_of_column(p, core, source, column) : NULL;

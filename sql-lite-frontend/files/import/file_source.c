@@ -320,10 +320,7 @@ struct table *sdb__file_resolve(struct resolver *r, struct source *source)
         sdb__watch_miss(r);
         return NULL;
     }
-    if (is_read_once(args[0])) {
-        sql->effects++;
-        sql->migration.may_assume = false; /* a false assumption needs a second plan */
-    }
+    if (is_read_once(args[0])) sql->effects++;
     spec->name = source->name;
     spec->args = args;
     table = connect_call(r, source, spec, args);

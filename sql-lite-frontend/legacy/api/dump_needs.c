@@ -9,10 +9,10 @@
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/nested.h"
+#include "sql-lite-frontend/legacy/ddl/compare_stored.h"
 #include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/legacy/resolve/misread_times.h"
-#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
-#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
+#include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 
 static sdb_status check_vectors(struct sdb_sql *sql, const struct table *table,
@@ -39,18 +39,17 @@ static sdb_status check_vectors(struct sdb_sql *sql, const struct table *table,
     return status == SDB_END ? SDB_OK : status;
 }
 
-static sdb_status check_constraints(const struct run *run, const struct table *table)
+static sdb_status check_constraints(struct run *run, const struct table *table)
 {
-    bool may_fail = table_has_old_time_key(table);
+    bool may_fail = table->has_exact_key;
 
+    if (table->is_stale) TRY(sdb__stored_compare(run, table, NULL));
     for (const struct index *i = table->indexes; i; i = i->next) {
-        if (!i->unique) continue;
-        /* Only a migration would tell whether the current keys of a stale index collide. */
-        if (i->state == INDEX_DUPLICATES || index_is_stale(i)) return SDB_CONSTRAINT;
-        may_fail |= index_has_old_time_key(i);
+        if (i->state == INDEX_DUPLICATES) return SDB_CONSTRAINT;
+        if (i->state == INDEX_STALE && i->unique) TRY(sdb__stored_compare(run, table, i));
     }
     for (const struct check *c = table->checks; c && !may_fail; c = c->next)
-        may_fail = sdb__dump_check_version(run->allocator, table, c) != 0;
+        may_fail = sdb__expr_may_have_changed(table, c->expr);
     return may_fail ? sdb__ddl_pass_apart(run, run->sql->schema, STATEMENT_VERIFY, table) : SDB_OK;
 }
 
@@ -80,6 +79,7 @@ static sdb_status check_by_name(sdb_stmt *host, const char *name)
 
     TRY(sdb__session_schema(host->sql, host->run.txns));
     TRY(sdb__schema_parse(host->sql->schema, NULL));
+    host->run.schema = host->sql->schema;
     table = sdb__schema_table(host->sql->schema, DATABASE_MAIN, name);
     return table && table->text && !table_is_virtual(table) ? check_table(host, table) : SDB_OK;
 }

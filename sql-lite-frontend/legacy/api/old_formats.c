@@ -2,55 +2,52 @@
 /* old_formats.c: see old_formats.h. */
 #include "sql-lite-frontend/legacy/api/old_formats.h"
 
-#include "sql-lite-frontend/legacy/resolve/migrate_keys.h"
-#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
 
-static bool has_index_in_state(const struct table *table, enum index_state state)
-{
-    for (const struct index *i = table->indexes; i; i = i->next)
-        if (i->state == state) return true;
-    return false;
-}
+enum { OLD_TIME_KEYS, OLD_NOCASE_KEYS, OLD_RESULTS, OLD_DUPLICATES };
 
-static bool has_time_keys(const struct schema *schema, const struct table *table)
-{
-    (void)schema;
-    for (const struct index *i = table->indexes; i; i = i->next)
-        if (index_has_old_time_key(i)) return true;
-    return table_has_old_time_key(table);
-}
-
-static bool has_nocase_keys(const struct schema *schema, const struct table *table)
-{
-    return sdb__keys_are_unchecked(schema, table, false);
-}
-
-static bool has_stale_results(const struct schema *schema, const struct table *table)
-{
-    (void)schema;
-    return table->is_stale || has_index_in_state(table, INDEX_STALE);
-}
-
-static bool has_duplicate_keys(const struct schema *schema, const struct table *table)
-{
-    (void)schema;
-    return has_index_in_state(table, INDEX_DUPLICATES);
-}
+#define AT_FIRST_STATEMENT "the first statement of a connection that can write"
 
 static const struct old_format old_formats[] = {
-    {"timestamp_keys", "TIMESTAMP keys", "up to 0.3.0", "searches all spellings of an instant",
-     "REINDEX", has_time_keys},
-    {"nocase_keys", "NOCASE keys", "up to 0.2.0",
-     "searches them, and scans once before it trusts their order",
-     "a write to the table, or REINDEX", has_nocase_keys},
-    {"stored_results", "stored results of expressions", "up to 0.5.0",
-     "verifies an index or view once, and computes generated columns",
-     "a write to the table, or REINDEX", has_stale_results},
-    {"duplicate_keys", "duplicate keys", "a migration or a dump, from 0.2.0",
-     "finds each of the equal rows", "REINDEX, once the rows differ", has_duplicate_keys},
+    [OLD_TIME_KEYS] = {"timestamp_keys", "TIMESTAMP keys", "up to 0.6.0",
+                       "searches them if they are right, and otherwise scans", AT_FIRST_STATEMENT},
+    [OLD_NOCASE_KEYS] = {"nocase_keys", "NOCASE keys", "up to 0.2.0",
+                         "searches them if they are right, and otherwise scans",
+                         AT_FIRST_STATEMENT},
+    [OLD_RESULTS] = {"stored_results", "stored results of expressions", "up to 0.6.0",
+                     "reads them if they are right, and otherwise computes them",
+                     AT_FIRST_STATEMENT},
+    [OLD_DUPLICATES] = {"duplicate_keys", "duplicate keys", "a migration or a dump",
+                        "finds each of the equal rows", "REINDEX, once the rows differ"},
 };
 
 const struct old_format *sdb__old_format(size_t number)
 {
     return number < sizeof old_formats / sizeof *old_formats ? &old_formats[number] : NULL;
+}
+
+static unsigned formats_of(const struct made *made)
+{
+    const bool has_duplicates = made->has_equal_keys || (made->index && made->is_flagged);
+    const unsigned keys = (unsigned)made->is_time_unchecked << OLD_TIME_KEYS |
+                          (unsigned)made->is_nocase_unchecked << OLD_NOCASE_KEYS;
+
+    return (made->has_equal_keys ? 0 : keys) | (unsigned)made->has_old_results << OLD_RESULTS |
+           (unsigned)has_duplicates << OLD_DUPLICATES;
+}
+
+sdb_status sdb__old_formats_list(sdb_sql *sql, pending_fn fn, void *context)
+{
+    TRY(sdb__session_look(sql));
+    TRY(sdb__schema_parse(sql->schema, NULL));
+    for (const struct table *t = sql->schema->tables; t; t = t->next) {
+        unsigned pending = formats_of(sdb__lookup_entry(sql->schema, t, NULL));
+
+        for (const struct index *i = t->indexes; i; i = i->next)
+            pending |= formats_of(sdb__lookup_entry(sql->schema, t, i));
+        if (pending) TRY(fn(context, t->name, pending));
+    }
+    return SDB_OK;
 }

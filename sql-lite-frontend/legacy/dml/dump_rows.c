@@ -5,20 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/text/warning_list.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/exec/stmt_state.h"
 #include "sql-lite-frontend/expr/exprs.h"
-#include "sql-lite-frontend/legacy/dml/old_time_key.h"
-#include "sql-lite-frontend/legacy/exec/migrate_request.h"
-#include "sql-lite-frontend/legacy/schema/comparisons.h"
-#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
-#include "sql-lite-frontend/legacy/schema/old_time_keys.h"
-#include "sql-lite-frontend/legacy/schema/semantics.h"
-#include "sql-lite-frontend/parse/dialect.h"
-#include "sql-lite-frontend/parse/sql_text.h"
-#include "sql-lite-frontend/schema/schema_entry.h"
+#include "sql-lite-frontend/legacy/schema/outdated.h"
+#include "sql-lite-frontend/schema/time_keys.h"
 
 /* A dump creates its indexes after all rows. */
 static bool has_created_index(const struct changer *changer)
@@ -89,124 +83,143 @@ static bool may_write_other_rows(const struct sdb_stmt *stmt)
 
 void sdb__dump_note_statement(const struct sdb_stmt *stmt)
 {
-    struct migration_state *state = &stmt->sql->migration;
-    const bool is_declared = state->dump.mode == DUMP_DECLARED;
+    struct dump_state *dump = &stmt->sql->dump;
+    const bool is_declared = dump->mode == DUMP_DECLARED;
 
     if (!stmt->sql->is_explicit) {
-        state->dump = (struct dump_state){0};
+        *dump = (struct dump_state){0};
         return;
     }
-    const bool has_form = !stmt->language &&
+    const bool has_form = !stmt->language && !stmt->sql->bulk &&
                           (stmt->parse.statement->kind == STATEMENT_CREATE_INDEX ||
                            (is_plain_insert(stmt) && (is_declared || has_dumped_form(stmt))));
 
-    if (!has_form && may_write_other_rows(stmt)) state->dump.has_other_write = true;
-    state->is_dump_statement = has_form && (is_declared || !state->dump.has_other_write);
+    if (!has_form && may_write_other_rows(stmt)) dump->has_other_write = true;
+    dump->has_statement = has_form && (is_declared || !dump->has_other_write);
 }
 
-static bool is_no_generated_column(void *context, struct expr *x)
+/* ---- what can have changed ---------------------------------------------------------------- */
+
+static const struct column *named_column(const struct table *table, const struct expr *x)
 {
-    const struct table *table = *(const struct table **)context;
+    const int column = x->kind == EXPR_NAME ? sdb__table_column(table, x->name) : -1;
 
-    for (unsigned i = 0; x->kind == EXPR_NAME && i < table->column_count; i++)
-        if (table->columns[i].generated && sdb__name_compare(table->columns[i].name, x->name) == 0)
-            return false;
-    return true;
+    return column >= 0 ? &table->columns[column] : NULL;
 }
 
-/* The rule is that of a partial index with the same condition. If memory is short, it is true. */
-static bool is_check_corrected(const sdb_allocator *allocator, const struct table *table,
-                               const struct check *check)
+static bool is_stored_operand(const struct table *table, const struct expr *x)
 {
-    struct sql_text text = {.allocator = allocator};
-    struct arena arena = {.allocator = allocator};
-    struct entry index = {.kind = "index"};
-    sdb_status status;
-
-    sdb__text_add(&text, "CREATE INDEX ");
-    sdb__text_add(&text, dialect_comment(table->is_standard));
-    sdb__text_add(&text, "i ON t(k) WHERE ");
-    sdb__text_add(&text, check->text);
-    ASIDE(status = sdb__text_keep(&text, &arena, &index.text));
-    const bool is_corrected =
-        status != SDB_OK || sdb__semantics_corrections(&index, table->text, true);
-
-    sdb__arena_done(&arena);
-    return is_corrected;
+    if (!x || x->kind == EXPR_VALUE) return true;
+    return x->kind == EXPR_NAME && !(named_column(table, x) && named_column(table, x)->generated);
 }
 
-int sdb__dump_check_version(const sdb_allocator *allocator, const struct table *table,
-                            const struct check *check)
+static bool compares_stored_operands(const struct table *table, const struct expr *x)
 {
-    const struct entry own = {.kind = "table", .text = table->text};
+    const bool compares = x->kind == EXPR_BINARY ? x->op >= OP_EQ && x->op <= OP_IS_NOT
+                          : x->kind == EXPR_UNARY && (x->op == OP_IS_NULL || x->op == OP_NOT_NULL);
 
-    if (is_check_corrected(allocator, table, check) ||
-        (!sdb__expr_walk(check->expr, is_no_generated_column, (void *)&table) &&
-         sdb__semantics_corrections(&own, table->text, true)))
-        return SEMANTICS_MODIFIERS;
-    return sdb__comparisons_changed_in_check(allocator, table->text, check->expr)
-               ? SEMANTICS_COMPARISONS : 0;
+    return compares && is_stored_operand(table, x->left) && is_stored_operand(table, x->right);
 }
 
-/* The last semantics version that has changed the keys of an index, or 0. */
-static int version_of_keys(const struct schema *schema, const struct index *index)
+static bool calls_simple_function(const struct expr *x)
 {
-    const int own = sdb__lookup_entry(schema, index->table, index)->semantics_needed;
-    const int generated = index_may_use_generated(index)
-                              ? sdb__lookup_entry(schema, index->table, NULL)->semantics_needed : 0;
+    static const char *const names[] = {"abs", "length", "lower", "typeof", "upper"};
 
-    return own > generated ? own : generated;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (sdb__name_compare(x->name, names[i]) == 0) return true;
+    return false;
 }
 
-/* Whether a dump is excused for results of this version. Release 0.4.0 lacked only the last. */
-static bool excuses_version(const struct writer *w, int version)
+/* NOLINTNEXTLINE(misc-no-recursion): the parser limits the depth of an expression */
+bool sdb__expr_may_have_changed(const struct table *table, const struct expr *x)
 {
-    return version == SEMANTICS_MODIFIERS || (version && dump_relaxes_constraints(w));
+    if (!x || compares_stored_operands(table, x)) return false;
+    const struct column *column = named_column(table, x);
+
+    if (column)
+        return strict_is_own(column->strict) || sdb__expr_may_have_changed(table, column->generated);
+    if (x->kind == EXPR_CAST || (x->kind == EXPR_BINARY && x->op == OP_CONCAT) ||
+        (x->kind == EXPR_CALL && !calls_simple_function(x)))
+        return true;
+    for (const struct item *i = x->list.first; i; i = i->next)
+        if (sdb__expr_may_have_changed(table, i->expr)) return true;
+    return sdb__expr_may_have_changed(table, x->left) || sdb__expr_may_have_changed(table, x->right);
 }
 
-bool sdb__dump_relaxes_index(const struct writer *w, const struct index *index)
+/* A dump that states its need is believed. `x` may be NULL. */
+static bool is_excused(const struct sdb_sql *sql, const struct table *table, const struct expr *x)
 {
-    return dump_relaxes_constraints(w) ||
-           (dump_has_row_of(w) && index && !index_has_old_time_key(index) &&
-            excuses_version(w, version_of_keys(w->eval.run->schema, index)));
+    return x && (sql->dump.mode == DUMP_DECLARED || sdb__expr_may_have_changed(table, x));
 }
+
+static bool has_changed_results(const struct sdb_sql *sql, const struct index *index)
+{
+    const struct table *table = index->table;
+
+    for (const struct part *part = index->parts; part < index->parts + index->count; part++)
+        if (is_excused(sql, table, part->column >= 0 ? table->columns[part->column].generated
+                                                     : part->expr))
+            return true;
+    return is_excused(sql, table, index->where);
+}
+
+static bool may_have_old_times(const struct table *table, const struct index *index)
+{
+    return sdb__key_has_time(table, index) && table->policy != POLICY_KEEP &&
+           sdb__time_keys_are_possible(table->text, true);
+}
+
+bool sdb__dump_key_may_have_changed(const struct sdb_sql *sql, const struct index *index)
+{
+    return may_have_old_times(index->table, index) || sdb__key_has_nocase(index->table, index) ||
+           has_changed_results(sql, index);
+}
+
+/* Whether w->row and w->other, which are equal in a part, have different exact keys. */
+static bool is_spelled_differently(const struct writer *w, const struct index *index,
+                                   const struct part *part)
+{
+    if (part->column < 0) return false;
+    const struct value *a = &w->row[part->column], *b = &w->other[part->column];
+
+    if (a->type != VALUE_TEXT || b->type != VALUE_TEXT) return false;
+    if (sdb__part_is_time(w->table, part))
+        return a->size != b->size && may_have_old_times(w->table, index);
+    for (size_t i = 0; part->collation == ORDERED_NOCASE && i < a->size && i < b->size; i++)
+        if (ascii_to_lower(a->data[i]) != ascii_to_lower(b->data[i])) return true;
+    return false;
+}
+
+/* ---- exceptions --------------------------------------------------------------------------- */
 
 bool sdb__dump_excuses_check(const struct writer *w, const struct check *check)
 {
-    if (!dump_has_row_of(w) ||
-        !excuses_version(w, sdb__dump_check_version(w->eval.run->allocator, w->table, check)))
-        return false;
+    if (!dump_has_row_of(w) || !is_excused(w->eval.run->sql, w->table, check->expr)) return false;
     sdb__dump_warn(w->eval.run->sql, w->table->name, "a row fails a CHECK constraint that an "
-                   "earlier release computed differently; PRAGMA integrity_check reports it");
+                   "earlier release may have computed differently; PRAGMA integrity_check reports "
+                   "it");
     return true;
 }
 
-sdb_status sdb__dump_warn_of_key(struct writer *w, const struct index *index, int64_t number)
+sdb_status sdb__dump_admit_key(struct writer *w, const struct index *index, bool *collides)
 {
-    bool is_equal = false;
-
-    if (!sdb__dump_relaxes_index(w, index)) return SDB_OK;
-    if (!index && table_has_old_time_key(w->table))
-        TRY(sdb__old_time_key_find(w, NULL, number, (sdb_slice){NULL, 0}, &is_equal));
-    if (index && (index_has_old_time_key(index) || index->state == INDEX_DUPLICATES))
-        TRY(sdb__entry_find_equal(w, index, number, (sdb_slice){NULL, 0}, &is_equal));
-    if (is_equal)
-        sdb__dump_warn(w->eval.run->sql, w->table->name, "two rows are equal in a unique key; "
-                       "PRAGMA integrity_check names them");
-    return SDB_OK;
-}
-
-static sdb_status request_other_key(const struct writer *w, const struct index *index)
-{
-    const struct schema *schema = w->eval.run->schema;
     struct sdb_sql *sql = w->eval.run->sql;
+    const struct table *table = w->table;
+    const struct part *parts = index ? index->parts : table->key;
+    bool was_distinct = index && has_changed_results(sql, index);
 
-    if (!sdb__dump_relaxes_index(w, index) || !sdb__migrate_may_request(sql)) return SDB_OK;
-    if (dump_relaxes_constraints(w) && sdb__key_has_current_time(w->table, index) &&
-        sdb__time_keys_may_be_old(w->table))
-        return sdb__migrate_request(sql, KEY_KEEPS_ZEROS, w->table, index);
-    if (index && index->state == INDEX_READY && version_of_keys(schema, index))
-        return sdb__migrate_request(sql, KEY_HAS_DUPLICATES, w->table, index);
+    TRY(sdb__writer_read_other(w));
+    for (unsigned i = 0; i < (index ? index->count : table->key_count); i++)
+        was_distinct |= is_spelled_differently(w, index, &parts[i]);
+    if (!was_distinct) return SDB_OK;
+    if (index ? index->state != INDEX_DUPLICATES : !table->has_exact_key) {
+        sql->dump.equal_key = index ? index->id : table->id;
+        sql->dump.equal_key_database = table->database;
+        return FAIL(SDB_CONSTRAINT, "UNIQUE constraint failed in table %s", table->name);
+    }
+    *collides = false;
+    sdb__dump_warn(sql, table->name, "two rows are equal in a unique key; PRAGMA integrity_check "
+                   "names them");
     return SDB_OK;
 }
 
@@ -236,13 +249,11 @@ void sdb__dump_meets_generated_null(const struct writer *w)
     if (may_be_dumped_row(w)) warn_of_dropped_row(w, "a generated column");
 }
 
-sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index, enum conflict how)
+void sdb__dump_meets_key(const struct writer *w, const struct index *index)
 {
-    TRY(request_other_key(w, index));
-    if ((how != CONFLICT_REPLACE && how != CONFLICT_IGNORE) || !may_be_dumped_row(w)) return SDB_OK;
+    if (!may_be_dumped_row(w)) return;
     if (index && index_may_use_generated(index))
         warn_of_dropped_row(w, "a generated column");
-    else if (sdb__key_has_current_time(w->table, index) && sdb__time_keys_may_be_old(w->table))
+    else if (may_have_old_times(w->table, index))
         warn_of_dropped_row(w, "an equal TIMESTAMP");
-    return SDB_OK;
 }

@@ -14,55 +14,46 @@
 #ifndef SDB_SQL_LEGACY_DML_DUMP_ROWS_H
 #define SDB_SQL_LEGACY_DML_DUMP_ROWS_H
 
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/legacy/exec/dump_mode.h"
 
 /* Notes a top-level statement that is about to write, unless the dump mode is DUMP_NONE. */
 void sdb__dump_note_statement(const struct sdb_stmt *stmt);
 
-/* Whether the exceptions apply to the row that is being written. */
+/* Whether the exceptions apply to the rows that are being written to a table. */
+static inline bool dump_has_rows_of(const struct sdb_sql *sql, const struct table *table)
+{
+    return sql->dump.has_statement && !sql->trigger_depth && !sql->is_migrating &&
+           sdb__dump_has_table(sql, table);
+}
+
 static inline bool dump_has_row_of(const struct writer *w)
 {
-    const struct sdb_sql *sql = w->eval.run->sql;
-
-    return sql->migration.is_dump_statement && !sql->trigger_depth &&
-           sdb__dump_has_table(sql, w->table);
+    return dump_has_rows_of(w->eval.run->sql, w->table);
 }
 
-/* The same for the exceptions that release 0.4.0 did not make: those for rows of 0.3.0. */
-static inline bool dump_relaxes_constraints(const struct writer *w)
-{
-    const struct sdb_sql *sql = w->eval.run->sql;
-
-    return dump_has_row_of(w) &&
-           (sql->migration.dump.mode == DUMP_DECLARED || !legacy(sql, LEGACY_CHECKED_DUMPS));
-}
-
-/* Whether the row may equal another in a unique index. NULL: in the primary key. */
-bool sdb__dump_relaxes_index(const struct writer *w, const struct index *index);
-/* The last semantics version that may have changed the result of a CHECK, or 0. */
-int sdb__dump_check_version(const sdb_allocator *allocator, const struct table *table,
-                            const struct check *check);
+/*
+ * Whether a release can have computed an unresolved expression of a table differently. It is false
+ * only for comparisons, arithmetic and a few simple functions of plain columns.
+ */
+bool sdb__expr_may_have_changed(const struct table *table, const struct expr *x);
+/* Whether two rows that are equal in an index may have been distinct in the dump's source. */
+bool sdb__dump_key_may_have_changed(const struct sdb_sql *sql, const struct index *index);
 /* Whether the row may fail this CHECK. If so, it warns. */
 bool sdb__dump_excuses_check(const struct writer *w, const struct check *check);
 /*
- * Warns if the row has passed the check of a unique index only as part of a dump. `index` NULL: of
- * the primary key. It overwrites w->entry.
+ * A row of a dump equals the row w->other_key in an index, or in its own key if that is NULL. If
+ * the two may have been distinct, it clears *collides and warns. If the key must first take another
+ * form for that, it fails with a request in sql->dump.
  */
-SDB_MUST_USE sdb_status sdb__dump_warn_of_key(struct writer *w, const struct index *index,
-                                              int64_t number);
+SDB_MUST_USE sdb_status sdb__dump_admit_key(struct writer *w, const struct index *index,
+                                            bool *collides);
 /*
  * ON CONFLICT IGNORE is about to drop a row whose generated column is NULL. Warns if the row may be
  * part of a dump, since those of SQLite and of earlier releases lack OR ABORT.
  */
 void sdb__dump_meets_generated_null(const struct writer *w);
-/*
- * The row collides in an index, or in its own key if that is NULL. Fails with a request to restart
- * the statement (legacy/api/migrate.h) if another form of that key could hold it. Otherwise it
- * warns as above if the policy `how` drops a row whose key may have been distinct in the source.
- */
-SDB_MUST_USE sdb_status sdb__dump_meets_key(const struct writer *w, const struct index *index,
-                                            enum conflict how);
+/* The same for a row that REPLACE or IGNORE drops, in an index or in its own key (NULL). */
+void sdb__dump_meets_key(const struct writer *w, const struct index *index);
 
 #endif

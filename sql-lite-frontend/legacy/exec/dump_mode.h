@@ -21,7 +21,7 @@ void sdb__dump_declare(struct sdb_sql *sql, bool is_dump);
 
 static inline bool dump_is_loading(const struct sdb_sql *sql)
 {
-    return sql->migration.dump.mode != DUMP_NONE && sql->is_explicit;
+    return sql->dump.mode != DUMP_NONE && sql->is_explicit;
 }
 
 /* Whether the open transaction has created the table. */
@@ -30,7 +30,5 @@ bool sdb__table_is_new(const struct sdb_sql *sql, const struct table *table);
 bool sdb__dump_has_table(const struct sdb_sql *sql, const struct table *table);
 /* Warns that a table or view has been allowed `what`, which is refused outside a dump. */
 void sdb__dump_warn(struct sdb_sql *sql, const char *name, const char *what);
-/* Whether a warning is one of those. No setting hides them, since they stand for an error. */
-bool sdb__dump_is_warning(const char *message);
 
 #endif

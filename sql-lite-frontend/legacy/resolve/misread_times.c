@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "engine/legacy/behaviors.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -132,7 +131,7 @@ sdb_status sdb__misread_times_refuse(struct sdb_stmt *stmt, const struct definit
     struct sdb_sql *sql = stmt->sql;
     const struct table *table;
 
-    if (sql->depth || stmt->ignores_dialect || legacy(sql, LEGACY_TIME_AS_NUMBER) ||
+    if (sql->depth || stmt->ignores_dialect ||
         (!d->columns && !d->constraints.first))
         return SDB_OK;
     table = sdb__schema_table(sql->schema, d->database, d->name);

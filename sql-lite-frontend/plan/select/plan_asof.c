@@ -54,9 +54,9 @@ static void split_asof_condition(struct parse *p, struct expr *x, int right,
 static bool searches_part(const struct asof_term *term, const struct part *part)
 {
     const struct expr *key = term->key;
-    const uint8_t collation = part->is_old_time ? ORDERED_TIMESTAMP : part->collation;
+    const uint8_t collation = part->collation;
 
-    return key->kind == EXPR_COLUMN && key->column == part->column &&
+    return key->kind == EXPR_COLUMN && key->column == part->column && !part->is_exact &&
            term->collation == collation && key->collation == collation &&
            (key->affinity >= AFFINITY_NUMERIC || term->affinity < AFFINITY_NUMERIC);
 }
@@ -83,7 +83,7 @@ static bool choose_asof_index(const struct asof_condition *c, struct source *sou
     if (!table || table->spec || c->right_only || source->indexed_by || source->not_indexed)
         return false;
     for (const struct index *i = table->indexes; i; i = i->next)
-        if (!i->spec && !i->where && i->state == INDEX_READY && !index_is_stale(i) &&
+        if (!i->spec && !i->where && i->state == INDEX_READY &&
             key_serves_asof(c, i->parts, i->count)) {
             source->indexed_by = i->name;
             return true;

@@ -9,7 +9,6 @@
  */
 #include "sql-lite-frontend/plan/plan_method.h"
 #include "sql-lite-frontend/plan/select/vector_planner.h"
-#include "sql-lite-frontend/legacy/resolve/stale_results.h"
 #include "sql-lite-frontend/schema/table_method.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/plan/expr_effects.h"

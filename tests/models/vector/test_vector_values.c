@@ -6,7 +6,6 @@
 #include "engine/base/clock.h"
 #include "index/ann/ann_code.h"
 #include "index/ann/ann_sketch.h"
-#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
 #include "sql-lite-frontend/models/vector/vector_model.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/legacy/schema/semantics.h"

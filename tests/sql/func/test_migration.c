@@ -4,8 +4,9 @@
 #include <sdb/hook.h>
 
 #include "engine/pager/superblock.h"
-#include "sql-lite-frontend/legacy/schema/semantics.h"
+#include "sql-lite-frontend/legacy/api/old_formats.h"
 #include "tests/golden/golden_file.h"
+#include "tests/sql/outdate.h"
 #include "tests/sql/sql_fixture.h"
 
 #define BY_ROUND "SELECT id FROM price INDEXED BY price_rounded WHERE round(x, 1) = 1.3"
@@ -79,8 +80,7 @@ static bool has_feature(void)
     return sdb__pager_superblock(db->pager)->features & FEATURE_SQL_SEMANTICS;
 }
 
-/* Writes that change no row. */
-#define MIGRATE "DELETE FROM price WHERE 0; DELETE FROM due WHERE 0; DELETE FROM clash WHERE 0"
+#define MIGRATE "SELECT 1 WHERE 0"
 
 static void expect_current_results(void)
 {
@@ -99,32 +99,40 @@ static void expect_migrated(void)
     ck_assert(has_feature());
 }
 
-START_TEST(reads_have_current_results_and_write_nothing)
+START_TEST(reads_that_cannot_migrate_have_current_results_and_write_nothing)
 {
+    if (_i == 0) {
+        teardown();
+        open_golden("semantics0.db", SDB_OPEN_READONLY);
+    } else {
+        DO("PRAGMA query_only = ON");
+        if (_i == 2) DO("BEGIN; PRAGMA query_only = OFF");
+    }
     char *version = strdup(sql_rows(sql, "PRAGMA schema_version"));
 
     expect_current_results();
     GIVES("SELECT count(*) FROM due WHERE made = made_copy", "2");
+    GIVES("SELECT d.next, count(*) FROM price LEFT JOIN due d ON id = 1 AND k = 'a' GROUP BY 1",
+          "NULL|2;2021-05-31|1");
+    GIVES("SELECT a.k FROM due a JOIN due b USING (day, month) WHERE b.next = '2021-05-31'", "a");
+    GIVES("SELECT * FROM (SELECT * FROM clash_column) ORDER BY r, x", "1.25|1.3;1.3|1.3");
+    ck_assert(!uses_index() && !has_feature());
+    ck_assert(strstr(sql_rows(sql, "EXPLAIN FROM price WHERE lower(note) = 'c'"), "price_lower"));
     GIVES("PRAGMA schema_version", version);
     free(version);
-    DO("CREATE TABLE other(a); INSERT INTO other SELECT next FROM due");
-    ck_assert(!has_feature());
 }
 END_TEST
 
-START_TEST(a_write_migrates_only_the_tables_that_it_reaches)
+START_TEST(a_write_migrates_in_an_open_transaction)
 {
-    DO("CREATE TABLE other(a); CREATE TRIGGER copy AFTER INSERT ON other WHEN new.a "
-       "BEGIN INSERT INTO clash(x) VALUES (new.a); END; INSERT INTO other VALUES (0)");
-    ck_assert(!has_feature());
-    if (_i) DO("BEGIN");
-    GIVES("INSERT INTO other VALUES (0), (9) RETURNING a", "0;9");
-    BALKS("INSERT INTO other VALUES (9.01)", "UNIQUE");
-    GIVES("SELECT count(*), total_changes() FROM other", "3|4");
-    expect_current_results();
-    ck_assert_int_eq(has_feature(), !_i);
-    if (_i) DO("COMMIT");
-    ck_assert(has_feature() && !uses_index());
+    DO("PRAGMA query_only = ON; BEGIN; PRAGMA query_only = OFF");
+    for (int round = 0; round < 2; round++) {
+        BALKS("INSERT INTO clash(x) VALUES (5.01)", "UNIQUE constraint failed");
+        ck_assert(uses_index() && !has_feature());
+        DO(round ? "COMMIT"
+                 : "PRAGMA query_only = ON; ROLLBACK; BEGIN; PRAGMA query_only = OFF");
+    }
+    expect_migrated();
 }
 END_TEST
 
@@ -147,12 +155,6 @@ static sdb_status add_clash(sdb_call *call)
 {
     sdb_give_int(call, 1);
     return sdb_sql_exec(sql, "INSERT INTO clash(x) VALUES (9)", NULL, NULL);
-}
-
-static sdb_status add_price(sdb_call *call)
-{
-    sdb_give_int(call, ++effects);
-    return sdb_sql_exec(sql, "INSERT INTO price VALUES (4, 9, NULL)", NULL, NULL);
 }
 
 static void define_effect(sdb_call_fn fn)
@@ -185,7 +187,6 @@ START_TEST(the_action_of_a_foreign_key_migrates_its_table)
     DO("CREATE TABLE parent(k REAL PRIMARY KEY); INSERT INTO parent VALUES (5);"
        "PRAGMA writable_schema = ON; UPDATE sqlite_schema SET sql = replace(sql, 'x REAL', "
        "'x REAL REFERENCES parent ON UPDATE CASCADE') WHERE name = 'clash'");
-    ck_assert(!has_feature());
     DO("PRAGMA foreign_keys = ON; UPDATE parent SET k = 9");
     GIVES("SELECT id FROM clash WHERE round(x, 1) = 9", "3");
 }
@@ -202,19 +203,6 @@ START_TEST(a_function_of_a_query_migrates_the_table_that_it_writes)
 }
 END_TEST
 
-START_TEST(a_table_is_migrated_after_a_statement_that_cannot_run_again)
-{
-    define_effect(add_price);
-    DO("CREATE TABLE other(a)");
-    if (_i) DO("BEGIN");
-    GIVES("INSERT INTO other VALUES (effect()) RETURNING a; SELECT changes()", "1;1");
-    if (_i) DO("COMMIT");
-    ck_assert(uses_index());
-    GIVES("SELECT id FROM price INDEXED BY price_rounded WHERE round(x, 1) = 9", "4");
-    expect_migrated();
-}
-END_TEST
-
 START_TEST(columns_of_a_table_engine_are_recomputed_for_a_read)
 {
     teardown();
@@ -224,7 +212,7 @@ START_TEST(columns_of_a_table_engine_are_recomputed_for_a_read)
 }
 END_TEST
 
-START_TEST(first_write_migrates_and_later_opens_do_not)
+START_TEST(first_statement_migrates_and_later_opens_do_not)
 {
     uint64_t steps;
 
@@ -256,7 +244,7 @@ START_TEST(read_only_connection_ignores_stale_indexes)
 }
 END_TEST
 
-START_TEST(migrated_golden_file_is_trusted_as_it_is)
+START_TEST(results_of_version_1_are_used_without_a_migration)
 {
     teardown();
     open_golden("semantics1.db", SDB_OPEN_READONLY);
@@ -302,6 +290,7 @@ END_TEST
 START_TEST(index_waits_for_its_user_defined_function)
 {
     GIVES("SELECT x FROM custom WHERE round(x, 1) = 1.3", "1.25");
+    DO("DROP TABLE clash; DROP TABLE clash_column");
     BALKS("REINDEX", "no such function: one");
     if (_i) DO("BEGIN");
     define_one(give_one);
@@ -319,8 +308,9 @@ START_TEST(failed_rebuild_is_reported_and_can_be_repaired)
     DO("ALTER TABLE custom RENAME x TO y"); /* it stays stale */
     ck_assert(strstr(sql_rows(sql, "PRAGMA integrity_check(custom)"), "run REINDEX"));
     BALKS("INSERT INTO custom VALUES(1.3)", "cannot be enforced");
+    DO("DROP TABLE clash; DROP TABLE clash_column");
     BALKS("REINDEX", "cannot rebuild index \"custom_rounded\": one() refuses");
-    DO("DELETE FROM custom WHERE y > 0; DROP TABLE clash; DROP TABLE clash_column; REINDEX");
+    DO("DELETE FROM custom WHERE y > 0; REINDEX");
     GIVES("PRAGMA integrity_check", "ok");
 }
 END_TEST
@@ -381,7 +371,8 @@ END_TEST
 START_TEST(full_disk_postpones_the_migration)
 {
     sdb__sim_set_faults(io, &(struct sim_faults){.capacity = 1});
-    BALKS(MIGRATE, "");
+    DO(MIGRATE);
+    expect_current_results();
     GIVES(BY_ROUND, "1");
     GIVES(BY_LIKE, "1;2");
     sdb__sim_set_faults(io, &(struct sim_faults){0});
@@ -390,37 +381,6 @@ START_TEST(full_disk_postpones_the_migration)
     OK(sdb_sql_open(db, NULL, &sql));
     DO(MIGRATE);
     expect_migrated();
-}
-END_TEST
-
-START_TEST(only_affected_definitions_exclude_earlier_releases)
-{
-    sdb_sql_close(sql);
-    OK(sdb_close(db));
-    sdb__io_free(io);
-    io = kv_disk(2);
-    open_sql();
-    DO("CREATE TABLE date(date DEFAULT (date('now')) CHECK(date LIKE '2%'), g AS (abs(date)));"
-       "CREATE INDEX time ON date(date, lower(date), CAST(date AS INTEGER))");
-    ck_assert(!has_feature());
-    DO("CREATE INDEX i ON date(substr(date, 1, 4))");
-    ck_assert(has_feature());
-}
-END_TEST
-
-START_TEST(every_spelling_of_a_changed_operation_is_found)
-{
-    static const char *const indexes[] = {
-        "(a ->> 'k')", "(a) WHERE b NOT GLOB 'x'", "([round] /**/ (a))", "(`JSONB_set`(a))",
-        "(CAST(a AS DECIMAL(5)))", "(a + -9_223_372_036_854_775_808)", "((a), like(a, b))"};
-
-    for (size_t i = 0; i < sizeof indexes / sizeof *indexes; i++)
-        ck_assert_msg(sdb__semantics_needed("index", indexes[i]) == 1, "%s", indexes[i]);
-    ck_assert_int_eq(sdb__semantics_needed("table", "t(a, b AS (a), c as -- c\n(time(a)))"), 1);
-    ck_assert_int_eq(sdb__semantics_needed("table", "t(a, c as /* c */ (time(a)))"), 1);
-    ck_assert_int_eq(sdb__semantics_needed("table", "t(a, b AS (a) CHECK(time(a)))"), 0);
-    ck_assert_int_eq(sdb__semantics_needed("index", "(a) WHERE b = 'round(a)'"), 0);
-    ck_assert_int_eq(sdb__semantics_needed("view", "v AS (round(1))"), 0);
 }
 END_TEST
 
@@ -488,52 +448,139 @@ START_TEST(new_builtin_does_not_stand_in_for_a_stored_function)
 }
 END_TEST
 
-static bool excludes_release_0_4(void)
-{
-    return sdb__pager_superblock(db->pager)->features & FEATURE_SQL_3_54;
-}
-
-START_TEST(only_what_release_0_4_would_misread_excludes_it)
-{
-    static const char *const statements[] = {
-        "CREATE INDEX i ON x(date(a, 'End of month'))",
-        "CREATE INDEX i ON x(a) WHERE date(trim(a, 'x'), '+1 day', 'weekday -1') > ''",
-        "CREATE INDEX i ON x(strftime('%d', a, \"b\"))",
-        "CREATE INDEX i ON x(time(a, b || ' day'))",
-        "CREATE INDEX i ON x(printf(a, b))",
-        "ALTER TABLE x ADD c AS (format('%-3J', a))",
-        "ALTER TABLE x ADD c AS (a ->> 'k')",
-        "INSERT INTO f VALUES (fts5_locale('de', 'Tag'))"};
-
-    sdb_sql_close(sql);
-    OK(sdb_close(db));
-    sdb__io_free(io);
-    io = kv_disk(2);
-    open_sql();
-    DO("CREATE TABLE x(a, b, g AS (date(a, '+' || b || ' day', b || ' days', 'weekday 1')));"
-       "CREATE INDEX j ON x(strftime('%j', a || b), printf('%dj', b)) WHERE a <> 'end of day';"
-       "INSERT INTO x VALUES ('text', 1);"
-       "CREATE VIRTUAL TABLE f USING fts5(a, locale = 1); INSERT INTO f VALUES ('plain')");
-    ck_assert(!excludes_release_0_4());
-    DO(statements[_i]);
-    ck_assert(excludes_release_0_4());
-}
-END_TEST
-
 START_TEST(results_without_the_newer_modifiers_are_migrated)
 {
     teardown();
     open_golden("semantics4.db", 0);
+    DO("PRAGMA query_only = ON");
     for (int is_migrated = 0; is_migrated < 2; is_migrated++) {
         GIVES("SELECT due FROM bill", "2024-02-29");
         GIVES("SELECT id FROM note WHERE date(day, 'weekday -1') = '2024-03-04'", "1");
         GIVES("SELECT id FROM note WHERE format('%J', body) = json_quote('a\"b')", "1");
         GIVES("SELECT due FROM task WHERE strftime('%d', day, rule) = '29'", "2024-02-29");
-        ck_assert_int_eq(excludes_release_0_4(), is_migrated);
-        DO("DELETE FROM note WHERE id = 2; UPDATE bill SET id = 2; UPDATE task SET id = 2");
+        DO("PRAGMA query_only = OFF; DELETE FROM note WHERE id = 2; UPDATE bill SET id = 2;"
+           "UPDATE task SET id = 2");
     }
     GIVES("PRAGMA integrity_check; SELECT id FROM note INDEXED BY note_week "
           "WHERE date(day, 'weekday -1') > ''", "ok;1");
+}
+END_TEST
+
+static void open_empty(void)
+{
+    teardown();
+    io = kv_disk(2);
+    options = kv_options(0);
+    open_sql();
+}
+
+static void reopen(unsigned flags)
+{
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+    options = kv_options(0);
+    options.flags |= flags;
+    open_sql();
+}
+
+static sdb_status count_table(void *count, const char *table, unsigned pending)
+{
+    (void)table, (void)pending;
+    ++*(unsigned *)count;
+    return SDB_OK;
+}
+
+static unsigned outdated_tables(void)
+{
+    unsigned count = 0;
+
+    OK(sdb__old_formats_list(sql, count_table, &count));
+    return count;
+}
+
+static void raise_version(void)
+{
+    DO("BEGIN");
+    OK(outdate_entries(sql));
+    DO("COMMIT");
+}
+
+static sdb_status give_old_sign(sdb_call *call)
+{
+    sdb_give_int(call, -7);
+    return SDB_OK;
+}
+
+/* The program's sign() stands for a built-in function before its correction. */
+START_TEST(raising_the_version_corrects_every_kind_of_stored_result)
+{
+    static const char *const queries[][2] = {
+        {"SELECT g, s FROM t", "1|1"},
+        {"SELECT x FROM t INDEXED BY by_g WHERE g = 1", "5"},
+        {"SELECT x FROM u INDEXED BY by_sign WHERE sign(x) = 1", "5"},
+        {"SELECT x FROM u INDEXED BY positive WHERE sign(x) > 0", "5"},
+        {"SELECT g FROM c WHERE g > 0", "1"},
+        {"SELECT total FROM v", "1"}};
+
+    open_empty();
+    OK(sdb_sql_define(sql, &(sdb_function){.size = sizeof(sdb_function), .name = "sign", .args = 1,
+                                           .flags = SDB_FUNCTION_PURE, .each = give_old_sign}));
+    DO("CREATE TABLE t(x, g AS (sign(x)), s TEXT AS (g) STORED); CREATE INDEX by_g ON t(g);"
+       "CREATE TABLE u(x); CREATE INDEX by_sign ON u(sign(x));"
+       "CREATE INDEX positive ON u(x) WHERE sign(x) > 0;"
+       "CREATE TABLE c(x INT, g INT AS (sign(x))) ENGINE = COLUMN;"
+       "CREATE MATERIALIZED VIEW v AS SELECT sum(g) AS total FROM t;"
+       "INSERT INTO t VALUES (5); INSERT INTO u VALUES (5); INSERT INTO c VALUES (5)");
+    raise_version();
+    for (int is_writable = 0; is_writable < 2; is_writable++) {
+        reopen(is_writable ? 0 : SDB_OPEN_READONLY);
+        ck_assert_uint_eq(outdated_tables(), 4);
+        for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
+            GIVES(queries[i][0], queries[i][1]);
+    }
+    ck_assert_uint_eq(outdated_tables(), 0);
+    GIVES("DELETE FROM t; DELETE FROM u; PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+START_TEST(a_read_only_connection_searches_an_outdated_index_method)
+{
+    open_empty();
+    DO("CREATE TABLE t(body TEXT, is_shown); INSERT INTO t VALUES ('a word', 1), ('word', 0);"
+       "CREATE INDEX words ON t USING fulltext(body) WHERE is_shown");
+    raise_version();
+    reopen(_i ? 0 : SDB_OPEN_READONLY);
+    GIVES("SELECT rowid FROM t WHERE body MATCH 'word' AND is_shown", "1");
+    ck_assert_uint_eq(outdated_tables(), !_i);
+}
+END_TEST
+
+START_TEST(a_migration_keeps_failed_values_and_those_of_the_program)
+{
+    open_empty();
+    define_one(give_one);
+    DO("CREATE TABLE j(doc); INSERT INTO j VALUES ('bad'), ('[4]');"
+       "ALTER TABLE j ADD first AS (doc ->> 0); CREATE TABLE p(x, g AS (one() + x));"
+       "INSERT INTO p VALUES (1)");
+    raise_version();
+    reopen(0);
+    GIVES("SELECT g FROM p; SELECT first FROM j WHERE rowid = 2", "2;4");
+    BALKS("SELECT first FROM j", "malformed JSON");
+    define_one(refuse);
+    GIVES("SELECT g FROM p", "2");
+    ck_assert_uint_eq(outdated_tables(), 0);
+}
+END_TEST
+
+START_TEST(a_file_without_outdated_definitions_is_not_written)
+{
+    open_empty();
+    DO("CREATE TABLE t(a TEXT COLLATE NOCASE PRIMARY KEY, at TIMESTAMP UNIQUE) STRICT;"
+       "CREATE INDEX i ON t(lower(a)); CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM t");
+    reopen(0);
+    GIVES("SELECT * FROM v", "0");
+    ck_assert_uint_eq(sql->schema->outdated_entries, 0);
+    ck_assert_int_eq(sql->databases[DATABASE_MAIN].own_commits, 0);
 }
 END_TEST
 
@@ -543,16 +590,15 @@ int main(void)
     TCase *cases = tcase_create("semantics");
 
     tcase_add_checked_fixture(cases, setup, teardown);
-    tcase_add_test(cases, reads_have_current_results_and_write_nothing);
-    tcase_add_loop_test(cases, a_write_migrates_only_the_tables_that_it_reaches, 0, 2);
+    tcase_add_loop_test(cases, reads_that_cannot_migrate_have_current_results_and_write_nothing, 0,
+                        3);
     tcase_add_loop_test(cases, a_migration_repeats_no_side_effect, 0, 3);
     tcase_add_test(cases, the_action_of_a_foreign_key_migrates_its_table);
     tcase_add_loop_test(cases, a_function_of_a_query_migrates_the_table_that_it_writes, 0, 2);
-    tcase_add_loop_test(cases, a_table_is_migrated_after_a_statement_that_cannot_run_again, 0, 2);
     tcase_add_loop_test(cases, columns_of_a_table_engine_are_recomputed_for_a_read, 0, 2);
-    tcase_add_test(cases, first_write_migrates_and_later_opens_do_not);
+    tcase_add_test(cases, first_statement_migrates_and_later_opens_do_not);
     tcase_add_test(cases, read_only_connection_ignores_stale_indexes);
-    tcase_add_test(cases, migrated_golden_file_is_trusted_as_it_is);
+    tcase_add_test(cases, results_of_version_1_are_used_without_a_migration);
     tcase_add_test(cases, colliding_keys_keep_their_rows_and_admit_no_more);
     tcase_add_test(cases, concurrent_writers_add_no_duplicate);
     tcase_add_loop_test(cases, index_waits_for_its_user_defined_function, 0, 2);
@@ -561,11 +607,13 @@ int main(void)
     tcase_add_test(cases, attached_database_is_migrated);
     tcase_add_test(cases, power_failure_at_any_step_loses_nothing);
     tcase_add_test(cases, full_disk_postpones_the_migration);
-    tcase_add_test(cases, only_affected_definitions_exclude_earlier_releases);
-    tcase_add_test(cases, every_spelling_of_a_changed_operation_is_found);
     tcase_add_test(cases, new_builtin_does_not_stand_in_for_a_stored_function);
-    tcase_add_loop_test(cases, only_what_release_0_4_would_misread_excludes_it, 0, 8);
     tcase_add_test(cases, results_without_the_newer_modifiers_are_migrated);
+    tcase_add_test(cases, a_write_migrates_in_an_open_transaction);
+    tcase_add_test(cases, raising_the_version_corrects_every_kind_of_stored_result);
+    tcase_add_loop_test(cases, a_read_only_connection_searches_an_outdated_index_method, 0, 2);
+    tcase_add_test(cases, a_migration_keeps_failed_values_and_those_of_the_program);
+    tcase_add_test(cases, a_file_without_outdated_definitions_is_not_written);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

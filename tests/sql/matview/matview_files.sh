@@ -60,30 +60,28 @@ views="SELECT * FROM january, (SELECT group_concat(id) FROM listed), large, snap
     (SELECT count(*) FROM doubled); PRAGMA integrity_check"
 pending() { "$sdb" upgrade --dry-run "$1" | sed -n 's/^table "\([a-z]*\)".*/\1/p' | xargs; }
 cat "$old" >old.sdb
-run "$sdb" old.sdb "$views" "EXPLAIN QUERY PLAN SELECT * FROM large"
+run "$sdb" --readonly old.sdb "$views" "EXPLAIN QUERY PLAN SELECT * FROM large"
 is "$(echo "$out" | xargs)" \
     "1|1,2|2|2|1|2 ok QUERY PLAN \`--SCAN large VIRTUAL TABLE INDEX materialized" \
-    "a stale view gives current results, from its stored rows if they are right"
-is "$(cmp "$old" old.sdb; pending old.sdb)" "january listed stock missing doubled" \
-    "reading does not change the file"
+    "an outdated view gives current results, from its stored rows if they are right"
+is "$(cmp "$old" old.sdb; pending old.sdb)" "january listed large stock missing doubled total" \
+    "a read-only connection does not change the file"
 
-run "$sdb" old.sdb "INSERT INTO note VALUES (1); BEGIN; DELETE FROM item WHERE id = 1; ROLLBACK;
-    INSERT INTO shelf VALUES (2); DELETE FROM part WHERE id = 1;
-    REFRESH MATERIALIZED VIEW january; $views"
-is "$(echo "$out" | xargs): $(pending old.sdb)" "1|1,2|2|2|2|1 ok: listed large" \
-    "a write recomputes the stale views of its table, after their other tables"
-run "$sdb" old.sdb "DELETE FROM item WHERE id = 1; UPDATE stock SET sold = false WHERE id = 1;
-    $views"
-is "$(echo "$out" | xargs): $(pending old.sdb)" "1|2|2|2|1|1 ok: " "they are then maintained"
+run "$sdb" old.sdb "$views"
+is "$(echo "$out" | xargs): $(pending old.sdb)" "1|1,2|2|2|1|2 ok: " \
+    "the first statement recomputes the views, after their tables"
+run "$sdb" old.sdb "INSERT INTO shelf VALUES (2); DELETE FROM part WHERE id = 1;
+    DELETE FROM item WHERE id = 1; UPDATE stock SET sold = false WHERE id = 1; $views"
+is "$(echo "$out" | xargs)" "1|2|2|2|1|1 ok" "they are then maintained"
 
 cat "$old" >upgraded.sdb
 run "$sdb" upgrade upgraded.sdb
-is "$status:$(pending upgraded.sdb)" 0: "an upgrade takes the views that its new bit makes stale"
+is "$status:$(pending upgraded.sdb)" 0: "so does an upgrade"
 
 cat "$old" >indexed.sdb
 run "$sdb" indexed.sdb "CREATE INDEX listed_id ON listed(id); DELETE FROM item WHERE id = 1;
     SELECT id FROM listed INDEXED BY listed_id; PRAGMA integrity_check"
-is "$(echo "$out" | xargs)" "2 ok" "a new index recomputes a stale view"
+is "$(echo "$out" | xargs)" "2 ok" "a new index has the current rows"
 
 cat "$old" >upgraded.sdb
 run "$sdb" upgraded.sdb "REINDEX; $views"

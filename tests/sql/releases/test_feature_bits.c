@@ -60,6 +60,13 @@ static uint32_t features_on_disk(void)
     return pair.slot[pair.newest].features & ~(uint32_t)FILE_LOCAL_FEATURES;
 }
 
+/* A process of release 0.6.0 drops the chunk keyspace of a transaction that it rolls back. */
+static void roll_back_and_drop_chunks(sdb_sql *sql)
+{
+    DO("ROLLBACK");
+    OK(sdb_keyspace_drop(sdb__keyspace_by_name(owner, CHUNKS_OF_T)));
+}
+
 START_TEST(only_a_commit_stores_the_bit)
 {
     const char *text = writes[_i / 2].text;
@@ -77,7 +84,6 @@ START_TEST(only_a_commit_stores_the_bit)
     DO("ROLLBACK TO s; COMMIT");
     OK(sdb_checkpoint(owner));
     ck_assert_uint_eq(features_on_disk(), before);
-    ck_assert_ptr_null(sdb__keyspace_by_name(owner, CHUNKS_OF_T));
     DO("BEGIN");
     DO(text);
     DO("SAVEPOINT s; UPDATE t SET a = 'z' WHERE id = 1; ROLLBACK TO s; COMMIT");
@@ -150,26 +156,6 @@ START_TEST(a_rollback_leaves_the_chunks_of_another_writer)
 }
 END_TEST
 
-START_TEST(a_rollback_beside_another_transaction_leaves_no_chunk_keyspace)
-{
-    sdb_sql *other;
-
-    open_file(_i);
-    sdb_sql *sql = writer;
-
-    OK(sdb_sql_open(owner, NULL, &other));
-    DO("BEGIN; INSERT INTO t VALUES (2, zeroblob(5000))");
-    ck_assert_ptr_nonnull(sdb__keyspace_by_name(owner, CHUNKS_OF_T));
-    ck_assert_str_eq(sql_rows(other, "BEGIN; INSERT INTO t VALUES (3, zeroblob(6000))"), "");
-    DO("ROLLBACK");
-    ck_assert_str_eq(sql_rows(other, "SELECT length(a) FROM t WHERE id = 3; ROLLBACK"), "6000");
-    ck_assert_ptr_null(sdb__keyspace_by_name(owner, CHUNKS_OF_T));
-    ck_assert(!(features_on_disk() & FEATURE_SQL_CHUNKS));
-    sdb_sql_close(other);
-    close_file();
-}
-END_TEST
-
 START_TEST(a_statement_does_not_keep_a_chunk_keyspace_that_only_its_snapshot_saw)
 {
     sdb_stmt *replace;
@@ -183,7 +169,7 @@ START_TEST(a_statement_does_not_keep_a_chunk_keyspace_that_only_its_snapshot_saw
                         NULL));
     DO("BEGIN; INSERT INTO t VALUES (2, zeroblob(5000))");
     ck_assert_str_eq(sql_rows(other, "BEGIN; INSERT INTO t VALUES (3, 3)"), "");
-    DO("ROLLBACK");
+    roll_back_and_drop_chunks(sql);
     OK(sdb_stmt_bind_int(replace, 1, 1));
     IS(sdb_stmt_step(replace), SDB_END);
     sdb_stmt_reset(replace);
@@ -210,9 +196,9 @@ START_TEST(a_delete_of_all_rows_survives_the_drop_of_an_empty_chunk_keyspace)
     OK(sdb_sql_open(owner, NULL, &other));
     DO("BEGIN; INSERT INTO t VALUES (2, zeroblob(5000))");
     ck_assert_str_eq(sql_rows(other, "BEGIN; INSERT INTO t VALUES (3, 3)"), "");
-    if (_i == 0) DO("ROLLBACK");
+    if (_i == 0) roll_back_and_drop_chunks(sql);
     ck_assert_str_eq(sql_rows(other, "DELETE FROM t"), "");
-    if (_i == 1) DO("ROLLBACK");
+    if (_i == 1) roll_back_and_drop_chunks(sql);
     ck_assert_str_eq(sql_rows(other, "COMMIT"), "");
     GIVES("SELECT count(*) FROM t; PRAGMA integrity_check", "0;ok");
     sdb_sql_close(other);
@@ -231,36 +217,11 @@ START_TEST(a_large_value_is_stored_when_the_snapshot_has_a_dropped_chunk_keyspac
     OK(sdb_sql_open(owner, NULL, &other));
     DO("CREATE TABLE u(a); BEGIN; INSERT INTO t VALUES (2, zeroblob(5000))");
     ck_assert_str_eq(sql_rows(other, "BEGIN; INSERT INTO t VALUES (3, 3)"), "");
-    DO("ROLLBACK");
+    roll_back_and_drop_chunks(sql);
     if (_i == 1) DO("INSERT INTO u VALUES (zeroblob(5000))");
     ck_assert_str_eq(sql_rows(other, "INSERT INTO t VALUES (4, zeroblob(6000)); COMMIT"), "");
     GIVES("SELECT a = zeroblob(6000) FROM t WHERE id = 4; PRAGMA integrity_check", "1;ok");
     sdb_sql_close(other);
-    close_file();
-}
-END_TEST
-
-/* A crash leaves it empty. Release 0.5.0 then fills it without setting the bit. */
-START_TEST(a_chunk_keyspace_without_the_bit_is_dropped_only_if_empty)
-{
-    const sdb_slice key = {"a chunk", 7};
-    sdb_keyspace *chunks;
-    sdb_slice value;
-    sdb_txn *reader;
-
-    open_file(false);
-    sdb_sql *sql = writer;
-
-    OK(sdb_keyspace_open(owner, CHUNKS_OF_T, 0, &chunks));
-    if (_i) OK(sdb_put(NULL, chunks, key, key));
-    DO("BEGIN; INSERT INTO t VALUES (2, zeroblob(5000)); ROLLBACK");
-    sdb_sql_close(writer);
-    OK(sdb_sql_open(owner, NULL, &writer));
-    ck_assert_int_eq(sdb__keyspace_by_name(owner, CHUNKS_OF_T) != NULL, _i);
-    ck_assert_int_eq((features_on_disk() & FEATURE_SQL_CHUNKS) != 0, _i);
-    OK(sdb_txn_begin(owner, SDB_TXN_READ, &reader));
-    if (_i) OK(sdb_get(reader, chunks, key, &value));
-    sdb_txn_abort(reader);
     close_file();
 }
 END_TEST
@@ -276,14 +237,11 @@ int main(void)
     tcase_add_loop_test(cases, the_request_outlasts_a_spill_and_a_compaction, 0, 2);
     tcase_add_loop_test(cases, a_prepared_transaction_stores_the_bit, 0, 2);
     tcase_add_loop_test(cases, a_rollback_leaves_the_chunks_of_another_writer, 0, 2);
-    tcase_add_loop_test(cases, a_rollback_beside_another_transaction_leaves_no_chunk_keyspace, 0,
-                        2);
     tcase_add_test(cases, a_statement_does_not_keep_a_chunk_keyspace_that_only_its_snapshot_saw);
     tcase_add_loop_test(cases, a_delete_of_all_rows_survives_the_drop_of_an_empty_chunk_keyspace, 0,
                         2);
     tcase_add_loop_test(
         cases, a_large_value_is_stored_when_the_snapshot_has_a_dropped_chunk_keyspace, 0, 2);
-    tcase_add_loop_test(cases, a_chunk_keyspace_without_the_bit_is_dropped_only_if_empty, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -2,9 +2,6 @@
 /* test_standard.c: PRAGMA dialect = standard. The expected results are DuckDB's. */
 #include <stdio.h>
 
-#include "sql-lite-frontend/legacy/schema/entry_semantics.h"
-#include "sql-lite-frontend/schema/schema_entry.h"
-#include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "tests/sql/sql_memory.h"
 
 static void open_standard(void)
@@ -135,34 +132,6 @@ START_TEST(a_bound_null_keeps_an_integer_result)
     OK(sdb_stmt_step(stmt));
     ck_assert_int_eq(sdb_stmt_int(stmt, 0), 0);
     sdb_stmt_free(stmt);
-}
-END_TEST
-
-START_TEST(corrected_types_make_stored_results_stale)
-{
-    static const struct {
-        const char *key;
-        int version;
-    } indexes[] = {{"x || x", SEMANTICS_MODIFIERS},
-                   {"coalesce(b, 'true')", SEMANTICS_MODIFIERS},
-                   {"coalesce(d, NULL::TIMESTAMP)", SEMANTICS_MODIFIERS},
-                   {"(b IS NOT TRUE)::TEXT", SEMANTICS_MODIFIERS},
-                   {"s = ANY(['a'])", SEMANTICS_MODIFIERS},
-                   {"s <> ALL(['a'])", SEMANTICS_MODIFIERS},
-                   {"b IS NOT TRUE", 0},
-                   {"coalesce(s, 'none')", 0}};
-    const char *const table = "CREATE TABLE t(x BLOB, b BOOLEAN, d DATE, s TEXT)";
-    struct made made = {.entry = {.kind = "table", .name = "t", .text = table}};
-    char text[100];
-
-    for (size_t i = 0; i < sizeof indexes / sizeof *indexes; i++) {
-        (void)snprintf(text, sizeof text, "CREATE INDEX /* sdb:standard */ i ON t((%s))",
-                       indexes[i].key);
-        ck_assert_int_eq(
-            sdb__semantics_loaded(&(struct made_list){.items = &made, .count = 1},
-                                  &(struct entry){.kind = "index", .table = "t", .text = text}),
-            indexes[i].version);
-    }
 }
 END_TEST
 
@@ -328,7 +297,6 @@ int main(void)
     tcase_add_test(cases, the_type_of_a_parameter_can_add_columns);
     tcase_add_test(cases, a_bound_integer_from_a_subquery_widens_to_a_decimal);
     tcase_add_test(cases, a_bound_null_keeps_an_integer_result);
-    tcase_add_test(cases, corrected_types_make_stored_results_stale);
     tcase_add_test(cases, functions_give_the_results_of_duckdb);
     tcase_add_test(cases, queries_follow_the_standard);
     tcase_add_test(cases, assignment_converts_or_fails);

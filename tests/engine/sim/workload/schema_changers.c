@@ -6,6 +6,7 @@
 
 #include "tests/engine/sim/workload/activities.h"
 #include "tests/engine/sim/workload/sql_model.h"
+#include "tests/sql/outdate.h"
 
 enum { NAME_BYTES = 32 };
 
@@ -52,6 +53,14 @@ static bool reindex(struct sql_model *model, struct connection *c)
 {
     (void)model;
     return run_sql(c, "REINDEX") == SDB_OK;
+}
+
+/* Every connection then migrates the stored results, or adopts them. */
+static bool outdate_results(struct sql_model *model, struct connection *c)
+{
+    (void)model;
+    return run_sql(c, "BEGIN") == SDB_OK && CALL(c->client, outdate_entries(c->sql)) == SDB_OK &&
+           end_transaction(c);
 }
 
 /* ---- tables ---- */
@@ -203,7 +212,7 @@ static const struct schema_task {
     {"table_copies", 40, copy_table},       {"analyzes", 25, analyze},
     {"sql_vacuums", 30, vacuum_tables},     {"text_optimizes", 40, optimize_texts},
     {"integrity_checks", 40, check_tables}, {"database_copies", 40, copy_database},
-    {"cache_pragmas", 25, set_cache_size},
+    {"cache_pragmas", 25, set_cache_size},  {"migrations", 40, outdate_results},
 };
 
 static void change_schema(struct worker *worker)
