@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/exec/stmt_warnings.h"
 #include "sql-lite-frontend/legacy/api/adopt.h"
+#include "sql-lite-frontend/legacy/api/migrate.h"
 
 sdb_status sdb__stmt_set_text(struct sdb_stmt *s, const char *text, size_t size)
 {
@@ -39,9 +40,11 @@ static sdb_status presize_arena(struct arena *arena, size_t text_size)
 
 static sdb_status plan_first(struct sdb_stmt *s)
 {
+    if (!s->sql->schema->outdated_entries || s->sql->depth) return sdb__locking_plan(s);
+    if (!session_is_open(s->sql)) TRY(sdb__migrate_before(s));
     const sdb_status status = sdb__locking_plan(s);
 
-    if (status != SDB_INVALID || !s->sql->schema->outdated_entries || s->sql->depth) return status;
+    if (status != SDB_INVALID || s->planner.retry.reads_pipe) return status;
     TRY(sdb__adopt_after_failure(s));
     return sdb__stmt_replan(s);
 }

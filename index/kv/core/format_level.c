@@ -10,8 +10,9 @@ static const struct {
     uint32_t features; /* that it adds; the oldest level has all that no later row lists */
 } levels[] = {
     [FORMAT_LEVEL_0_6] = {"0.6.0", 0},
+    [FORMAT_LEVEL_0_7] = {"0.7.0", FEATURES_OF_0_7},
 };
-_Static_assert(sizeof levels / sizeof *levels == FORMAT_LEVEL_END, "each level needs a row");
+_Static_assert(sizeof levels / sizeof *levels >= FORMAT_LEVEL_END, "each level needs a row");
 
 static _Atomic unsigned own_level = FORMAT_LEVEL_CURRENT;
 static _Atomic uint32_t next_features;

@@ -21,11 +21,14 @@
 
 #include "engine/pager/superblock.h"
 
+enum { FEATURES_OF_0_7 = FEATURES_SQL_LATER_SEMANTICS };
+
 /* The numbers are part of the protocols. A newer release may confirm a higher one. */
 enum {
     FORMAT_LEVEL_UNKNOWN, /* not confirmed */
     FORMAT_LEVEL_0_6 = 5,
-    FORMAT_LEVEL_END,
+    FORMAT_LEVEL_0_7, /* it exists once it has a feature */
+    FORMAT_LEVEL_END = FORMAT_LEVEL_0_7 + (FEATURES_OF_0_7 != 0),
     FORMAT_LEVEL_CURRENT = FORMAT_LEVEL_END - 1,
     FORMAT_LEVEL_OLDEST = FORMAT_LEVEL_0_6 /* that a member or a replica may have */
 };

@@ -9,7 +9,6 @@
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/nested.h"
-#include "sql-lite-frontend/legacy/api/migrate.h"
 #include "sql-lite-frontend/legacy/api/migrate_keys.h"
 #include "sql-lite-frontend/legacy/ddl/compare_stored.h"
 #include "sql-lite-frontend/legacy/schema/outdated.h"
@@ -107,7 +106,8 @@ sdb_status sdb__adopt_for(const struct sdb_stmt *stmt, sdb_txn *const *txns, boo
     sdb_stmt *host;
 
     *out_has_adopted = false;
-    if (sql->depth || stmt->caller || sql->is_migrating) return SDB_OK;
+    if (sql->depth || stmt->caller || sql->is_migrating || stmt->planner.retry.reads_pipe)
+        return SDB_OK;
     if (takes_all) TRY(sdb__schema_parse(a.schema, NULL));
     for (table = a.schema->tables; table && !awaits_examination(table, takes_all);)
         table = table->next;
@@ -139,7 +139,6 @@ sdb_status sdb__adopt_after_failure(const struct sdb_stmt *stmt)
     bool has_adopted;
     sdb_status status;
 
-    TRY(sdb__migrate_before(stmt));
     if (session_is_open(sql)) return sdb__adopt_for(stmt, sql->txns, &has_adopted);
     TRY(sdb__txns_begin(sql, SDB_TXN_READ, txns));
     status = sdb__session_schema(sql, txns);

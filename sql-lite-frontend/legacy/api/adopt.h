@@ -23,7 +23,7 @@ SDB_MUST_USE sdb_status sdb__adopt_for(const struct sdb_stmt *stmt, sdb_txn *con
                                        bool *out_has_adopted);
 /*
  * Called after the first plan of a statement has failed, as one that needs a stale full-text index
- * does. Migrates or adopts, so that it is worth planning again.
+ * does. It does the same, in a transaction of its own if none is open.
  */
 SDB_MUST_USE sdb_status sdb__adopt_after_failure(const struct sdb_stmt *stmt);
 

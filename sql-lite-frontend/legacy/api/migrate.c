@@ -254,7 +254,7 @@ static bool may_migrate_before(const struct sdb_stmt *stmt)
     const struct statement *s = stmt->parse.statement;
 
     if (sql->depth || sql->running > stmt->steps || sql->pragmas.query_only ||
-        s->kind == STATEMENT_REINDEX)
+        s->kind == STATEMENT_REINDEX || stmt->planner.retry.reads_pipe) /* it needs its one plan */
         return false;
     if (session_is_open(sql)) /* only a transaction that writes anyway */
         return !s->explain && (is_change(stmt) || is_definition(stmt));

@@ -2,8 +2,9 @@
 /*
  * migrate.h: brings outdated tables, indexes and views up to date (schema/outdated.h).
  *
- * It runs before a connection's first statement, not when the file is opened, because the program
- * registers its functions and collations in between. What cannot be stored then is left to adopt.h.
+ * It runs when a connection prepares its first statement, not when the file is opened, because the
+ * program registers its functions and collations in between. What cannot be stored is left to
+ * adopt.h.
  */
 #ifndef SDB_SQL_LEGACY_API_MIGRATE_H
 #define SDB_SQL_LEGACY_API_MIGRATE_H

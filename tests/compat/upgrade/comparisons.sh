@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# The earlier release stores random comparisons of typed columns in indexes. Those that this
-# release takes to be unaffected (comparisons.h) must have the results that it computes.
+# comparisons.sh: release 0.3.0 stores random comparisons of typed columns in indexes. Each must be
+# right after the migration, or be reported as one that cannot be computed.
 # shellcheck source=tests/lib/tap.sh
 . "${srcdir:-.}/tests/lib/tap.sh"
 
@@ -60,5 +60,8 @@ BEGIN {
 ok "the earlier release stored most indexes" \
     test "$("$SDB_PREVIOUS" t.sdb "SELECT count(*) FROM sqlite_schema")" -gt 300
 run "$sdb" --readonly t.sdb "PRAGMA integrity_check"
-is "$out$err" ok "unaffected indexes have the current results"
+is "$out$err" ok "outdated indexes are no damage"
+run "$sdb" t.sdb "PRAGMA integrity_check"
+is "$status:$(echo "$out$err" | grep -cv '^ok$\|cannot be recomputed')" 0:0 \
+    "migrated indexes have the current results"
 done_testing

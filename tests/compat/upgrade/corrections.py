@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Release 0.4.0 stores indexes and views. Those that this build takes to be unaffected by
-semantics version 5 must hold what it computes. usage: corrections.py SDB OLD_SDB [COUNT]"""
+"""corrections.py: random indexes and views of an earlier release have the current results, without
+a migration and after it. usage: corrections.py SDB OLD_SDB [COUNT]"""
 import os
 import random
 import re
@@ -16,7 +16,7 @@ ROWS = """(1, 30, 30, 30, true, '30', x'61', '[1,2]', '2024-01-31 10:00:00', '20
     (4, NULL, NULL, NULL, true, 'true', x'', '[3,4]', NULL, '2024-01-31 10:00:00'),
     (5, 1, 1, 1, false, '30.0', x'3330', '[1,1]', '2024-01-31 00:00:00', '2024-01-31 00:00:00')"""
 BUCKET = "time_bucket('1 day', at)"
-# For each kind of table: whether it is standard, its options, and what must count as unaffected.
+# For each kind of table: whether it is standard, its options, and some common conditions.
 KINDS = [(False, "STRICT", ["n - r > 0", f"{BUCKET} <= '2024-01-31'",
                             "unixepoch(fin) - unixepoch(at) > 0"]),
          (False, "", ["r >= 0"]),
@@ -42,10 +42,10 @@ def run(program, *words, script=None):
                           capture_output=True)
 
 
-def check(is_standard, options, unaffected, count):
-    """Returns how many definitions counted as unaffected."""
-    conditions = unaffected + [f"{expression(2)} {random.choice('=<>')} {expression(1)}"
-                               for _ in range(count)]
+def check(is_standard, options, common, count):
+    """Returns how many definitions the release stored."""
+    conditions = common + [f"{expression(2)} {random.choice('=<>')} {expression(1)}"
+                           for _ in range(count)]
     script = ["PRAGMA synchronous = OFF", "PRAGMA dialect = standard" * is_standard]
     for i, condition in enumerate(conditions):
         script += [f"CREATE TABLE t{i}({COLUMNS}) {options}", f"INSERT INTO t{i} VALUES {ROWS}",
@@ -56,21 +56,24 @@ def check(is_standard, options, unaffected, count):
         if os.path.exists(path):
             os.remove(path)
     run(OLD, "old.sdb", script=".bail off\n" + ";\n".join(script) + ";\n")
-    made = run(SDB, "old.sdb", "SELECT name FROM sqlite_schema WHERE type <> 'table'").stdout
-    made = {int(number) for number in re.findall(r"^[iv](\d+)$", made, re.M)}
-    stale = run(SDB, "upgrade", "--dry-run", "old.sdb").stdout
-    trusted = made - {int(number) for number in re.findall(r'^table "[tv](\d+)"', stale, re.M)}
-    for i, condition in enumerate(unaffected):
-        assert i in trusted, f"it counts as changed: {condition}"
+    names = run(OLD, "old.sdb", "SELECT name FROM sqlite_schema WHERE type <> 'table'").stdout
+    made = sorted(int(number) for number in re.findall(r"^[iv](\d+)$", names, re.M))
+    assert len(made) > len(conditions) / 4, names
+    queries = ".bail off\n" + "".join(
+        f"SELECT {i}, id FROM t{i} WHERE {conditions[i]} ORDER BY id;\n" if i % 3 == 2 else
+        f"SELECT {i}, * FROM v{i} ORDER BY id;\n" for i in made)
+    unmigrated = run(SDB, "--readonly", "old.sdb", script=queries).stdout
+    assert unmigrated and run(SDB, "old.sdb", script=queries).stdout == unmigrated
     problems = run(SDB, "old.sdb", "PRAGMA quick_check")
     assert problems.returncode == 0, problems
-    wrong = trusted & {int(number) for number in re.findall(r"\b[itv](\d+)\b", problems.stdout)}
-    assert not wrong, "\n".join([problems.stdout, *(conditions[i] for i in sorted(wrong))])
-    return len(trusted)
+    wrong = [line for line in problems.stdout.splitlines()
+             if line != "ok" and "cannot be recomputed" not in line]
+    assert not wrong, wrong
+    return len(made)
 
 
 seed = int(os.environ.get("SEED", "1"))
 print(f"SEED={seed}")
 random.seed(seed)
 for kind in KINDS:
-    print(check(*kind, int(sys.argv[3]) if sys.argv[3:] else 150), "unaffected")
+    print(check(*kind, int(sys.argv[3]) if sys.argv[3:] else 150), "definitions")

@@ -1,53 +1,44 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# dumps.sh: the release $SDB_PREVIOUS reads a dump of this build correctly or refuses it, and this
-# build loads the dumps of that release.
+# dumps.sh: this build loads the binary and text dumps of the release $SDB_PREVIOUS, with the rows
+# that it would now refuse.
+# shellcheck source=tests/lib/tap.sh
 . "${srcdir:-.}/tests/lib/tap.sh"
 
 old=${SDB_PREVIOUS:?the sdb program of a release}
 version=${SDB_PREVIOUS_VERSION:?its version}
-times="CREATE TABLE t(at TIMESTAMP PRIMARY KEY, n INT) STRICT;
-    INSERT INTO t VALUES ('2024-01-31 10:00:00.500', 7)"
-lookup="SELECT n FROM t WHERE at = '2024-01-31 10:00:00.500'"
-halves="CREATE VIEW /* sdb:standard */ halves AS SELECT 7 / 2"
+ten="'2024-01-31 10:00:00"
 
-# features FILE: the feature bits 12 and 16 of its first superblock.
-features()
-{
-    echo $(($(od -An -tu4 -j 12 -N 4 "$1") & 0x11000))
-}
+# An earlier release accepts some of the later rows, and a later one refuses them.
+"$old" own.sdb >/dev/null 2>&1 <<END
+.bail off
+CREATE TABLE t(at TIMESTAMP PRIMARY KEY, n INT) STRICT;
+CREATE TABLE w(at TIMESTAMP PRIMARY KEY, n INT) STRICT, WITHOUT ROWID;
+CREATE TABLE c(x CHECK (round(x, 1) < 1.3));
+CREATE TABLE u(x);
+CREATE UNIQUE INDEX rounded ON u(round(x, 1));
+INSERT INTO t VALUES ($ten.500', 7);
+INSERT INTO w VALUES ($ten.500', 7);
+INSERT INTO c VALUES (1);
+INSERT INTO u VALUES (1.3);
+INSERT INTO t VALUES ($ten.5', 8);
+INSERT INTO w VALUES ($ten.5', 8);
+INSERT INTO c VALUES (1.25);
+INSERT INTO u VALUES (1.25);
+END
+rows="SELECT n FROM t UNION ALL SELECT n FROM w UNION ALL SELECT x FROM c UNION ALL SELECT x FROM u
+    ORDER BY 1"
+expected=$("$old" own.sdb "$rows" | xargs)
+like "$expected" "1 *7*" "$version has written its rows"
 
-"$sdb" plain.sdb "CREATE TABLE t(n); INSERT INTO t VALUES (7)" &&
-    "$sdb" export plain.sdb plain.dump >/dev/null || exit 1
-"$old" import plain-old.sdb plain.dump >/dev/null
-run "$old" plain-old.sdb "SELECT n FROM t"
-is "$status:$out" 0:7 "$version loads a dump that needs nothing new"
-
-"$sdb" times.sdb "$times" && "$sdb" export times.sdb times.dump >/dev/null || exit 1
-run "$old" import times-old.sdb times.dump
-case $version in
-0.[1234].*) like "$status:$err" "1:*dump*" "it refuses one with TIMESTAMP keys" ;;
-*) is "$status:$("$old" times-old.sdb "$lookup")" 0:7 "it loads one with TIMESTAMP keys" ;;
-esac
-
-"$sdb" standard.sdb "$halves" && "$sdb" standard.sdb .dump >standard.sql || exit 1
-"$old" standard-old.sdb <standard.sql 2>/dev/null
-run "$old" standard-old.sdb "SELECT * FROM halves"
-case $version in
-0.[123].*) like "$status:$err" "1:*halves*" "it refuses an SQL dump in the standard dialect" ;;
-*) is "$status:$out" 0:3.5 "it loads an SQL dump in the standard dialect" ;;
-esac
-
-case $version in
-0.1.*) done_testing ;;
-0.[23].*) "$old" own.sdb "$times" && expected=0 ;;
-*) "$old" own.sdb "$times" "$halves" && expected=$((0x11000)) ;;
-esac
-"$old" export own.sdb own.dump >/dev/null && "$sdb" import loaded.sdb own.dump >/dev/null
-run "$sdb" loaded.sdb "$lookup"
-is "$status:$out" 0:7 "this build loads a dump of $version"
-is "$(features loaded.sdb)" "$expected" "and sets the feature bits that its data needs"
-run "$old" loaded.sdb "$lookup"
-is "$status:$out" 0:7 "$version opens the result"
-
+"$old" export own.sdb own.dump >/dev/null && "$sdb" import binary.sdb own.dump >/dev/null
+"$old" own.sdb .dump | "$sdb" text.sdb 2>/dev/null
+"$sdb" --readonly own.sdb .dump | "$sdb" unmigrated.sdb 2>/dev/null
+"$sdb" own.sdb .dump | "$sdb" migrated.sdb 2>/dev/null
+for name in own binary text unmigrated migrated; do
+    is "$("$sdb" $name.sdb "$rows" 2>&1 | xargs)" "$expected" "$name.sdb has all rows of $version"
+    run "$sdb" $name.sdb "DELETE FROM t WHERE at = $ten.50'; DELETE FROM w WHERE at = $ten.50';
+        DELETE FROM c; DELETE FROM u WHERE x < 2; REINDEX; $rows; PRAGMA integrity_check"
+    is "$status:$out$err" 0:ok "and they can be deleted"
+done
 done_testing

@@ -223,6 +223,7 @@ START_TEST(first_statement_migrates_and_later_opens_do_not)
     GIVES("SELECT count(*) FROM due WHERE made = made_copy", "2");
     GIVES("SELECT changes(), total_changes()", "0|0");
     sdb_sql_close(sql);
+    OK(sdb_sync(db));
     db = kv_lose_power(io, &options, db);
     OK(sdb_sql_open(db, NULL, &sql));
     steps = sdb__sim_steps(io);
@@ -580,7 +581,7 @@ START_TEST(a_file_without_outdated_definitions_is_not_written)
     reopen(0);
     GIVES("SELECT * FROM v", "0");
     ck_assert_uint_eq(sql->schema->outdated_entries, 0);
-    ck_assert_int_eq(sql->databases[DATABASE_MAIN].own_commits, 0);
+    ck_assert_uint_eq(sql->databases[DATABASE_MAIN].own_commits, 0);
 }
 END_TEST
 

@@ -1,17 +1,21 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# An earlier release writes a file. This one reads it and writes to it, and the earlier one still
-# opens it. SDB_PREVIOUS is that release's sdb program, and SDB_PREVIOUS_VERSION its version.
+# tables.sh: the tables of a release are read without a change, and migrated by the first statement
+# that can write. The latest release still works on the result.
 # shellcheck source=tests/lib/tap.sh
 . "${srcdir:-.}/tests/lib/tap.sh"
 
 old=${SDB_PREVIOUS:?}
 version=${SDB_PREVIOUS_VERSION:?}
 files=old.sdb
+compat=$top/tests/compat
+# shellcheck source=tests/compat/release_lib.sh
+. "$compat/release_lib.sh"
 
 # still_opens FILE WHAT
 still_opens()
 {
+    [ "$version" = "$(latest_release)" ] || return 0
     run "$old" "$1" "PRAGMA integrity_check"
     is "$status:$out$err" 0:ok "$version checks $1 after $2"
 }
@@ -43,41 +47,54 @@ case $version in
 0.1.0 | 0.2.0) ;;
 *)
     files="$files models.sdb"
-    cp "$top/tests/compat/models.sql" models.sql
-    sed '/violates a stored constraint/,$d' "$top/tests/compat/models_change.sql" >change.sql
-    if [ "$version" = 0.3.0 ]; then
-        sed -i '/From 0.4.0 on/,$d' models.sql
-        sed -i '/^UPDATE readings/,$d' change.sql
-    elif [ "$version" = 0.4.0 ]; then
-        sed -i '/From 0.5.0 on/,$d' models.sql
-        sed -i '/^INSERT INTO waves/,$d' change.sql
-    fi
+    # Each release ran the script up to the first part that needs the next one.
+    next=$(awk -v version="$version" 'is_next { print $1; exit } { is_next = $1 == version }' \
+        "$compat/releases.txt")
+    sed "/From ${next:-none} on/,\$d" "$compat/models.sql" >models.sql
     run "$old" models.sdb ".read models.sql"
     is "$status:$err" 0: "$version writes the data models"
     ;;
 esac
 
+# expect_answers WHAT OPTION...
+expect_answers()
+{
+    what=$1
+    shift
+    run "$sdb" "$@" old.sdb "SELECT v FROM reading WHERE at = '2024-05-01 10:00:00'" \
+        "SELECT count(*) FROM chosen WHERE nullif(a, b) IS NULL AND same" \
+        "SELECT name FROM member WHERE active = 1 AND lower(name) = 'ann'" \
+        "SELECT count(*) FROM tick WHERE at = '2024-05-01 10:00:00'"
+    is "$(echo "$out$err" | xargs)" "1.0 1 Ann 1" "queries have the current results $what"
+}
+
+before=$(cksum ./*.sdb)
+expect_answers "without a migration" --readonly
 for file in $files; do
-    before=$("$old" "$file" "PRAGMA schema_version")
-    succeeds "$file" "SELECT 1" .tables .schema .dump "PRAGMA integrity_check"
+    succeeds --readonly "$file" "SELECT 1" .tables .schema "PRAGMA integrity_check"
+    "$sdb" --readonly "$file" .dump >"$file.sql"
     succeeds check "$file"
     succeeds stat "$file"
     succeeds kinds "$file"
     succeeds upgrade --dry-run "$file"
     succeeds export "$file" "$file.dump"
-    succeeds backup "$file" "$file.copy"
-    is "$("$sdb" "$file" "PRAGMA schema_version")" "$before" "reads leave the schema of $file alone"
-    still_opens "$file" reads
-    still_opens "$file.copy" "a backup"
 done
+is "$(cksum ./*.sdb)" "$before" "reading changes no byte"
 
-run "$sdb" old.sdb "SELECT v FROM reading WHERE at = '2024-05-01 10:00:00'" \
-    "SELECT count(*) FROM chosen WHERE nullif(a, b) IS NULL" \
-    "SELECT name FROM member WHERE active = 1 AND lower(name) = 'ann'"
-is "$(echo "$out$err" | tr '\n' ' ')" "1.0 1 Ann " "queries have the current results"
+for file in $files; do
+    succeeds "$file" "SELECT 1"
+    run "$sdb" upgrade --dry-run --json "$file"
+    is "$out" '{"upgraded":false,"tables":[]}' "the first statement migrates $file"
+    is "$("$sdb" "$file" .dump | sort | cksum)" "$(sort "$file.sql" | cksum)" "and keeps its rows"
+    before=$(cksum "$file")
+    run "$sdb" "$file" "PRAGMA integrity_check"
+    is "$out$err:$(cksum "$file")" "ok:$before" "it is sound, and is not written again"
+    still_opens "$file" "the migration"
+done
+expect_answers "after the migration"
 run "$sdb" old.sdb "EXPLAIN QUERY PLAN SELECT * FROM tick WHERE at = '2024-05-01 10:00:00'" \
     "EXPLAIN QUERY PLAN SELECT * FROM member WHERE active = 1 AND lower(name) = 'ann'"
-like "$out" "*SEARCH tick*SEARCH member*member_active*" "and search the old keys"
+like "$out" "*SEARCH tick*SEARCH member*member_active*" "and search the keys"
 
 succeeds old.sdb "INSERT INTO note VALUES ('x');
     INSERT INTO tick VALUES ('2024-05-02 00:00:00.0', 1);
@@ -85,22 +102,10 @@ succeeds old.sdb "INSERT INTO note VALUES ('x');
     DELETE FROM tick WHERE at = '2024-05-01 10:00:00'; CREATE INDEX reading_v ON reading(v, at);
     ALTER TABLE tick ADD more TEXT; ALTER TABLE reading RENAME TO readings"
 succeeds kv put old.sdb plain other value
-case $version in
-0.1.0 | 0.2.0) ;; # they computed expressions on typed columns differently
-*)
-    succeeds old.sdb "INSERT INTO member VALUES ('Bob', 1); UPDATE people SET age = age + 1;
-        ALTER TABLE chosen RENAME TO choices"
-    succeeds models.sdb ".read change.sql"
-    still_opens models.sdb writes
-    ;;
-esac
+succeeds old.sdb "INSERT INTO member VALUES ('Bob', 1); UPDATE people SET age = age + 1;
+    ALTER TABLE chosen RENAME TO choices"
 still_opens old.sdb writes
-is "$("$old" old.sdb "SELECT sum(v), (SELECT count(*) FROM tick) FROM readings")" "5.0|2" \
-    "$version reads the new rows"
-
-succeeds upgrade old.sdb
-run "$sdb" upgrade --dry-run --json old.sdb
-is "$out" '{"upgraded":false,"tables":[]}' "nothing is pending after an upgrade"
-run "$sdb" old.sdb "PRAGMA integrity_check"
-is "$out$err" ok "and the file is sound"
+run "$sdb" old.sdb "SELECT sum(v), (SELECT count(*) FROM tick) FROM readings" \
+    "PRAGMA integrity_check"
+is "$(echo "$out$err" | xargs)" "5.0|2 ok" "writes are stored, and the file is sound"
 done_testing
