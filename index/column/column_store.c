@@ -39,7 +39,6 @@ static sdb_status parse_layout(struct input in, struct arena *arena, struct colu
     if (format > COLUMN_FORMAT)
         return FAIL(SDB_INVALID, "a column table has format %u, and this release reads up to %d; "
                     "upgrade sdb", format, COLUMN_FORMAT);
-    out->format = format;
     out->last_id = (unsigned)input_varint(&in, COLUMN_ID_MAX);
     out->count = (unsigned)input_varint(&in, out->last_id);
     out->columns = sdb__arena_alloc(arena, (out->count + 1) * sizeof *out->columns);
@@ -75,17 +74,14 @@ static sdb_status write_layout(struct model *model, sdb_txn *txn,
                                const struct column_layout *layout)
 {
     struct output out = {.allocator = model->allocator};
-    unsigned format = layout->format;
 
-    for (unsigned i = 0; i < layout->count; i++)
-        if (layout->columns[i].coded_kind) format = COLUMN_FORMAT;
-    output_byte(&out, format);
+    output_byte(&out, COLUMN_FORMAT);
     output_varint(&out, layout->last_id);
     output_varint(&out, layout->count);
     for (unsigned i = 0; i < layout->count; i++) {
         output_varint(&out, layout->columns[i].id);
         output_value(&out, &layout->columns[i].missing);
-        if (format > COLUMN_FORMAT_FIRST) output_byte(&out, layout->columns[i].coded_kind);
+        output_byte(&out, layout->columns[i].coded_kind);
     }
     if (out.status == SDB_OK)
         out.status = sdb_put(txn, model->keyspace, layout_key, output_slice(&out));
@@ -96,7 +92,7 @@ static sdb_status write_layout(struct model *model, sdb_txn *txn,
 sdb_status sdb__column_create(struct model *model, sdb_txn *txn, const uint8_t *coded_kinds,
                               unsigned columns)
 {
-    struct column_layout layout = {COLUMN_FORMAT_FIRST, columns, columns, NULL};
+    struct column_layout layout = {columns, columns, NULL};
     sdb_status status;
 
     layout.columns = sdb__mem_zalloc(model->allocator, columns, sizeof *layout.columns);

@@ -25,7 +25,7 @@ enum {
 /* ---- definition (column_store.c) ---------------------------------------------------------- */
 
 struct column_layout {
-    unsigned format, count, last_id;
+    unsigned count, last_id;
     struct stored_column {
         unsigned id;          /* from 1, increasing; never reused */
         struct value missing; /* its value in the rows that are older than the column */
@@ -34,7 +34,6 @@ struct column_layout {
 };
 
 SDB_MUST_USE sdb_status sdb__column_open(sdb_keyspace *keyspace, struct model **out_model);
-/* A table has format 1, which earlier releases read, until one of its columns has a coded kind. */
 SDB_MUST_USE sdb_status sdb__column_create(struct model *model, sdb_txn *txn,
                                            const uint8_t *coded_kinds, unsigned columns);
 /* These three need the keyspace locked (sdb__txn_claim), and all writers flushed. */

@@ -7,8 +7,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/txn_state.h"
 
-/* Settings have the first version unless the table needs the second. */
-enum { FORMAT_FIRST = 1, FORMAT_VERSION = 2, NUMBER_FIELDS_MAX = 11 + 3 * SERIES_ROLLUPS_MAX };
+enum { FORMAT_VERSION = 2, NUMBER_FIELDS_MAX = 11 + 3 * SERIES_ROLLUPS_MAX };
 
 static const uint8_t config_key[] = {PREFIX_CONFIG}, progress_key[] = {PREFIX_PROGRESS};
 
@@ -24,10 +23,8 @@ sdb_status sdb__series_put_config(struct model *model, sdb_txn *txn,
 {
     uint8_t value[NUMBER_FIELDS_MAX * VARINT_MAX + SERIES_METRICS_MAX], *at = value;
     const unsigned slot_count = config->metric_count + config->dropped_count;
-    const bool is_first = !config->dropped_count && !config->has_typed_tags &&
-                          !memchr(config->kinds, METRIC_STRING, config->metric_count);
 
-    at = codec_put(at, is_first ? FORMAT_FIRST : FORMAT_VERSION);
+    at = codec_put(at, FORMAT_VERSION);
     at = codec_put(at, config->tag_count);
     at = codec_put(at, slot_count);
     at = codec_put(at, config->duplicates);
@@ -81,7 +78,6 @@ static sdb_status parse_config(struct codec_input in, struct series_config *conf
     if (version == 0 || !kinds || in.at != in.end)
         return sdb__series_corrupt("its settings are invalid");
     config->metric_count = config->dropped_count = 0;
-    config->has_typed_tags = false; /* only the definition knows */
     for (; kinds < in.end; kinds++) {
         if (*kinds > METRIC_DROPPED) return sdb__series_corrupt("its settings are invalid");
         if (*kinds == METRIC_DROPPED)

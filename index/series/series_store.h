@@ -30,7 +30,6 @@ struct series_config {
     /* If metrics were dropped: how many, and the place of each remaining one in a chunk. */
     unsigned dropped_count;
     uint16_t slots[SERIES_METRICS_MAX];
-    bool has_typed_tags; /* some are not text */
 };
 
 /* The phases of a round of compaction. */

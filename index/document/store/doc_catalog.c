@@ -137,12 +137,10 @@ sdb_status sdb__collection_attach(struct doc_collection *c, sdb_txn *txn, bool i
 
 /* ---- writing ------------------------------------------------------------------------------ */
 
-/* Returns whether the index needs version 2. */
-static bool add_index(struct doc_builder *b, const struct doc_index *index)
+static void add_index(struct doc_builder *b, const struct doc_index *index)
 {
     sdb__doc_add_number(b, index->number);
     sdb__doc_add(b, index->spec);
-    return index->is_geo || doc_get(index->spec, "textIndexVersion");
 }
 
 /* Writes the list without `removed` and with `added`, and loads it. Any of them may be NULL. */
@@ -150,19 +148,16 @@ static sdb_status store(struct doc_collection *c, const struct doc_index *remove
                         const struct doc_index *added, doc_ref validator)
 {
     struct doc_builder b = {.allocator = c->allocator};
-    bool is_version_2 = validator != NULL;
     size_t start;
     sdb_status status;
 
-    doc_append_byte(&b, 1);
+    doc_append_byte(&b, DOC_FORMAT_VERSION);
     start = sdb__doc_open(&b, TAG_ARRAY);
     for (unsigned i = 0; c->catalog && i < c->catalog->count; i++)
-        if (c->catalog->indexes[i] != removed)
-            is_version_2 |= add_index(&b, c->catalog->indexes[i]);
-    if (added) is_version_2 |= add_index(&b, added);
+        if (c->catalog->indexes[i] != removed) add_index(&b, c->catalog->indexes[i]);
+    if (added) add_index(&b, added);
     if (validator) sdb__doc_add(&b, sdb__doc_null);
     if (validator) sdb__doc_add(&b, validator);
-    if (is_version_2 && b.data) *b.data = 2;
     sdb__doc_close(&b, start);
     status = b.status;
     if (status == SDB_OK) status = sdb__doc_validate(b.data + 1, b.size - 1); /* its depth */

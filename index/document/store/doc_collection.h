@@ -18,7 +18,7 @@
 #include "index/document/query/doc_filter.h"
 
 enum {
-    DOC_FORMAT_VERSION = 2, /* a catalog that needs nothing of it is written as version 1 */
+    DOC_FORMAT_VERSION = 2,
     DOC_STORED_DEPTH_MAX = 100,
     DOC_ID_KEY_MAX = 4096,       /* bytes of the key of an _id */
     DOC_INDEX_KEY_MAX = 60000,   /* bytes of the key of an index entry */

@@ -380,7 +380,6 @@ static sdb_status build_index(struct index_build *build, const struct graph_inde
 
     for (unsigned i = 0; i < graph_index_key_count(index); i++)
         TRY(sdb__graph_use_name(graph, graph_index_key(index, i)));
-    if (index->more_keys[0]) TRY(sdb__graph_upgrade(graph));
     if (index->label) TRY(sdb__graph_use_name(graph, index->label));
     if (index->name) TRY(sdb__graph_use_name(graph, index->name));
     TRY(sdb__txn_claim(graph->txn, graph->keyspace));

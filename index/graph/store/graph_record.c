@@ -156,7 +156,6 @@ static sdb_status put_temporal(struct graph *graph, const sdb_graph_value *value
 
     if (!sdb__temporal_of_property(value, &t)) return sdb__graph_bad_temporal(value);
     size = sdb__temporal_format(&t, text);
-    TRY(sdb__graph_upgrade(graph));
     TRY(put_tagged(graph, (enum tag)(TAG_TEMPORAL + t.kind), size));
     TRY(make_room(graph, size));
     return sdb__buffer_append(graph->allocator, &graph->value, text, size);

@@ -86,31 +86,13 @@ static sdb_status read_last_id(sdb_txn *txn, sdb_keyspace *keyspace, enum graph_
 
 /* ---- the header --------------------------------------------------------------------------- */
 
-static sdb_status put_header(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t version)
+sdb_status sdb__graph_create(sdb_txn *txn, sdb_keyspace *keyspace)
 {
     uint8_t header[sizeof header_magic + 1];
 
     memcpy(header, header_magic, sizeof header_magic);
-    header[sizeof header_magic] = version;
+    header[sizeof header_magic] = GRAPH_FORMAT_VERSION;
     return sdb_put(txn, keyspace, (sdb_slice){header_key, 1}, (sdb_slice){header, sizeof header});
-}
-
-sdb_status sdb__graph_create(sdb_txn *txn, sdb_keyspace *keyspace)
-{
-    return put_header(txn, keyspace, GRAPH_FORMAT_FIRST);
-}
-
-sdb_status sdb__graph_upgrade(struct graph *graph)
-{
-    sdb_slice header;
-    const sdb_status status = sdb_get(graph->txn, graph->keyspace, (sdb_slice){header_key, 1},
-                                      &header);
-
-    if (status < SDB_OK) return status;
-    if (status == SDB_OK && header.size > sizeof header_magic &&
-        ((const uint8_t *)header.data)[sizeof header_magic] == GRAPH_FORMAT_VERSION)
-        return SDB_OK;
-    return put_header(graph->txn, graph->keyspace, GRAPH_FORMAT_VERSION);
 }
 
 sdb_status sdb__graph_read_header(sdb_txn *txn, sdb_keyspace *keyspace)

@@ -174,8 +174,6 @@ sdb_status sdb__graph_corrupt(const struct graph *graph, const char *problem);
 
 /* SDB_NOTFOUND: the keyspace is empty. SDB_INVALID: it holds something else, or a later format. */
 SDB_MUST_USE sdb_status sdb__graph_read_header(sdb_txn *txn, sdb_keyspace *keyspace);
-/* Raises the stored version to GRAPH_FORMAT_VERSION, so that older releases refuse the graph. */
-SDB_MUST_USE sdb_status sdb__graph_upgrade(struct graph *graph);
 /* Gives up a pin, which was taken by incrementing graph->pins. NULL is allowed. */
 void sdb__graph_unpin(struct graph *graph);
 /* Every change begins with this. */

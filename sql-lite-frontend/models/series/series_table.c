@@ -35,7 +35,6 @@ static void map_columns(struct series_table *t, const struct table *table)
         if (role == ROLE_TAG) {
             number = t->config.tag_count++;
             t->tag_types[number] = table->columns[i].strict.type;
-            t->config.has_typed_tags |= t->tag_types[number] != STRICT_TEXT;
         }
         if (role_is_metric(role)) {
             number = t->config.metric_count;
@@ -92,7 +91,6 @@ sdb_status sdb__series_table_view(const struct series_table *t, sdb_txn *txn,
         return sdb__series_corrupt("its settings do not match its columns");
     while (stored->metric_count < t->config.metric_count)
         series_add_metric(stored, (enum metric_kind)t->config.kinds[stored->metric_count]);
-    stored->has_typed_tags = t->config.has_typed_tags;
     return SDB_OK;
 }
 

@@ -112,14 +112,9 @@ static unsigned stored_format(void)
     return number;
 }
 
-/* Descriptors keep their entries of a dropped column, so the format does not go back. */
-START_TEST(only_coded_columns_need_format_2)
+START_TEST(a_new_table_has_format_2)
 {
     expect_rows(sql, "CREATE TABLE c(a TEXT, b DATE) STRICT, ENGINE = COLUMN", "");
-    ck_assert_uint_eq(stored_format(), 1);
-    expect_rows(sql, "ALTER TABLE c ADD price DECIMAL(9, 2)", "");
-    ck_assert_uint_eq(stored_format(), 2);
-    expect_rows(sql, "ALTER TABLE c DROP price", "");
     ck_assert_uint_eq(stored_format(), 2);
 }
 END_TEST
@@ -193,7 +188,7 @@ void add_format_cases(Suite *suite)
     TCase *cases = new_case(suite, "format");
 
     tcase_add_loop_test(cases, each_format_can_be_read_and_changed, 1, 3);
-    tcase_add_test(cases, only_coded_columns_need_format_2);
+    tcase_add_test(cases, a_new_table_has_format_2);
     tcase_add_test(cases, zone_maps_skip_decimals_and_timestamps);
     tcase_add_test(cases, a_newer_format_is_refused);
     tcase_add_test(cases, damage_is_reported);

@@ -156,10 +156,10 @@ static sdb_keyspace *fill_example(void)
     return kv_keyspace(db, name);
 }
 
-START_TEST(the_format_is_that_of_version_1)
+START_TEST(the_format_is_that_of_version_2)
 {
     static const char expected[] =
-        "10=01e43880e219046e616d650175036b6579e2040175c6ff06756e69717565c2"
+        "10=02e43880e219046e616d650175036b6579e2040175c6ff06756e69717565c2"
         "81e219046e616d650161036b6579e20c016181016806686173686564;"
         "1104210202=e226035f696481017501780161c72c010168cb000000000000e03f"
         "0164e409cc010000000000000002e8070500;"
@@ -181,6 +181,24 @@ START_TEST(the_format_is_that_of_version_1)
     sdb_cursor_close(cursor);
     sdb_txn_abort(txn);
     EXPECT(text, expected);
+}
+END_TEST
+
+START_TEST(a_catalog_of_version_1_is_read)
+{
+    sdb_keyspace *keyspace = fill_example();
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+    uint8_t catalog[100];
+    sdb_slice stored;
+
+    SUCCEEDS(sdb_get(txn, keyspace, TEXT("\x10"), &stored));
+    ck_assert_uint_le(stored.size, sizeof catalog);
+    memcpy(catalog, stored.data, stored.size);
+    catalog[0] = 1;
+    SUCCEEDS(sdb_put(txn, keyspace, TEXT("\x10"), (sdb_slice){catalog, stored.size}));
+    SUCCEEDS(sdb_txn_commit(txn));
+    EXPECT(sql_rows(sql, "SELECT count(*) FROM doc_indexes('c') WHERE name IN ('u', 'a');"
+                         "PRAGMA integrity_check"), "2;ok");
 }
 END_TEST
 
@@ -209,6 +227,7 @@ void add_storage_tests(TCase *cases)
     tcase_add_test(cases, a_ttl_index_hides_expired_documents_from_every_index);
     tcase_add_test(cases, a_text_index_follows_changes);
     tcase_add_test(cases, writers_conflict_only_on_a_document_or_a_unique_key);
-    tcase_add_test(cases, the_format_is_that_of_version_1);
+    tcase_add_test(cases, the_format_is_that_of_version_2);
+    tcase_add_test(cases, a_catalog_of_version_1_is_read);
     tcase_add_test(cases, damage_is_reported);
 }

@@ -345,16 +345,22 @@ static void expect_stored_form(int version)
     ck_assert(!strcmp(actual, expected));
 }
 
-START_TEST(the_format_is_version_1)
+START_TEST(version_1_differs_only_in_its_header)
 {
+    sdb_graph *graph;
+
     write_example();
+    kv_expect(kv_keyspace(f.db, "g"), "H", "graph\2");
+    kv_put_text(kv_keyspace(f.db, "g"), "H", "graph\1");
     expect_stored_form(1);
+    MUST(sdb_graph_open(f.db, "g", 0, &graph));
+    sdb_graph_close(graph);
     kv_put_text(kv_keyspace(f.db, "g"), "H", "graph\3");
     SAYS(sdb_graph_open(f.db, "g", 0, &(sdb_graph *){NULL}), SDB_INVALID, "format version 3");
 }
 END_TEST
 
-START_TEST(a_temporal_value_makes_it_version_2)
+START_TEST(temporal_values_have_their_stored_form)
 {
     static const char *const texts[] = {"2024-02-29T01:02+01:00[Europe/Oslo]", "2024-02-29T01:02",
                                         "2024-02-29", "01:02Z", "01:02:03.004", "P1M2DT3S"};
@@ -423,8 +429,8 @@ int main(void)
     tcase_add_test(api, index_ranges_stay_within_a_type);
     tcase_add_test(api, misuse_is_refused);
     tcase_add_test(api, a_failed_allocation_leaves_the_graph_consistent);
-    tcase_add_test(api, the_format_is_version_1);
-    tcase_add_test(api, a_temporal_value_makes_it_version_2);
+    tcase_add_test(api, version_1_differs_only_in_its_header);
+    tcase_add_test(api, temporal_values_have_their_stored_form);
     tcase_add_test(api, the_check_notices_each_missing_or_truncated_entry);
     tcase_set_timeout(api, 600);
     suite_add_tcase(suite, api);
