@@ -81,9 +81,6 @@ typedef struct sdb_search_access {
 SDB_API SDB_MUST_USE sdb_status sdb_search_crawl(sdb_search *index, sdb_slice options,
                                                  const sdb_search_access *access);
 
-/* Does nothing: HTML is parsed in a child process, so a program needs no SIGABRT handler. */
-SDB_API void sdb_search_on_abort(void);
-
 #ifdef __cplusplus
 }
 #endif

@@ -70,6 +70,3 @@ sdb_status sdb__content_html_isolated(struct parser_process *process, const char
     sdb__arena_done(&arena);
     return status;
 }
-
-/* Released programs call it from their SIGABRT handler. */
-void sdb_search_on_abort(void) {}
