@@ -195,7 +195,6 @@ endif
 # ---- floors, bottom first (LAYERS), then what stands on them -----------------------------------
 include engine/platform/local.am
 include engine/base/local.am
-include engine/legacy/local.am
 include engine/guard/local.am
 include engine/sync/local.am
 include engine/value/local.am

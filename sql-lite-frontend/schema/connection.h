@@ -125,7 +125,6 @@ struct dump_state {
 
 /* The settings that can change a query. Readers copy and compare its bytes (reader_profile.h). */
 struct sql_pragmas {
-    uint64_t legacy;                /* compatibility: a set of engine/legacy/behaviors.h */
     unsigned disabled;              /* a bit for each sdb_feature that is off */
     uint8_t real_digits;            /* fp_digits; 0: the default of 15 */
     uint8_t disabled_optimizations; /* enum optimization */
@@ -275,12 +274,6 @@ static inline sdb_status session_scanners(const struct sdb_sql *sql, sdb_workers
 static inline bool session_has_sqlite_order(const struct sdb_sql *sql)
 {
     return !session_has(sql, SDB_FEATURE_STANDARD_ORDER);
-}
-
-/* Whether the connection has an `enum legacy_behavior`. Stored results must not depend on it. */
-static inline bool legacy(const struct sdb_sql *sql, unsigned behavior)
-{
-    return sql && sql->pragmas.legacy >> behavior & 1;
 }
 
 /* The statement that is being planned reads a database. DATABASE_ANY stands for main. */

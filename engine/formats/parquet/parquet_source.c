@@ -128,7 +128,7 @@ sdb_status sdb__parquet_env_explain(struct parquet_env *env, sdb_status status)
 {
     const uint64_t refused = status == SDB_NOMEM ? atomic_load(&env->refused) : 0;
 
-    if (status == SDB_CORRUPT && !env->reports_corruption) return SDB_INVALID;
+    if (status == SDB_CORRUPT) return SDB_INVALID;
     if (!refused) return status;
     return FAIL(SDB_LIMIT, "a buffer of %llu bytes would exceed the memory budget of %llu bytes",
                 (unsigned long long)refused, (unsigned long long)env->memory_max);

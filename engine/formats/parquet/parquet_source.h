@@ -44,7 +44,6 @@ struct parquet_env {
     _Atomic uint64_t refused; /* the size of the last request that exceeded the budget, or 0 */
     uint32_t value_max;       /* bytes of a value */
     bool skips_checksums, reads_binary_as_text, reads_decimals_as_real;
-    bool reports_corruption; /* a malformed file is SDB_CORRUPT for the caller too */
     bool reads_geometry;     /* every geometry column is checked, and gets its SRID and type */
     /* Replaces WKB by a geometry in the arena. NULL in a build without geometries. */
     sdb_status (*convert_geometry)(struct arena *arena, uint32_t srid, struct value *v);
