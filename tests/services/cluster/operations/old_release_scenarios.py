@@ -137,7 +137,7 @@ def upgrade_in_turn(sdb: str, is_primary_first: bool, is_refused: bool) -> None:
             await_numbers([replica], [1, 2])
         if is_refused and not is_primary_first:
             reply = replica.request("POST", "/v1/replica/promote", {})
-            assert reply.status == 400 and CAUSE in reply.json()["error"], reply
+            assert reply.status == 409 and CAUSE in reply.json()["error"], reply
         insert([primary], 3)
         restart([second], sdb)
         insert([primary], 4)
