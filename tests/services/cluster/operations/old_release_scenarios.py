@@ -6,7 +6,7 @@ import signal
 from typing import Iterator
 
 from operation_steps import Bank, expect, read_replica, run_scenario, send
-from upgrade_data import STALE, Load
+from upgrade_data import KINDS, STALE, Load
 from cluster_harness import Cluster, Node, wait_for
 
 PREVIOUS = os.environ["SDB_PREVIOUS"]
@@ -46,17 +46,26 @@ def stopped(sdb: str) -> None:
     """All members are killed, and start again with this build."""
     with Cluster(PREVIOUS) as cluster:
         members = cluster.nodes
-        with Bank(members) as bank, Load(members) as load:
-            load.advance()
+        insert(members, 1)
+        with Bank(members) as bank:
             bank.advance()
         restart(members, sdb, signal.SIGKILL)
         cluster.wait_until_healthy()
-        insert(members, 1)
-        await_numbers(members, [1])
-        load.check(members)
+        insert(members, 2)
+        await_numbers(members, [1, 2])
         bank.transfer()
         assert bank.audit(members) == set(bank.acknowledged)
         assert not any(CAUSE in node.log() for node in members)
+
+
+def stopped_with_all_kinds(sdb: str) -> None:
+    with Cluster(PREVIOUS) as cluster:
+        with Load(cluster.nodes) as load:
+            load.advance()
+        restart(cluster.nodes, sdb, signal.SIGKILL)
+        for name in KINDS:
+            load.write(name)
+        load.check(cluster.nodes)
 
 
 def mixed(sdb: str) -> None:
@@ -168,5 +177,5 @@ def stopped_pair(sdb: str) -> None:
         assert CAUSE not in primary.log() + replica.log()
 
 
-run_scenario(stopped, mixed, old_joiner, new_joiner, primary_first, replica_first, refused_replica,
-             refused_primary, stopped_pair)
+run_scenario(stopped, stopped_with_all_kinds, mixed, old_joiner, new_joiner, primary_first,
+             replica_first, refused_replica, refused_primary, stopped_pair)

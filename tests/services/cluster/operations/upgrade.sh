@@ -16,6 +16,10 @@ fi
 folder=tests/services/cluster/operations
 script=$folder/old_release_scenarios.py
 python_check "a cluster is stopped, and started with this build" $script stopped
+# Release 0.2.0 lacks casts, and several of these kinds of data.
+if "$SDB_PREVIOUS" :memory: 'SELECT 1::INT' >/dev/null 2>&1; then
+    python_check "and so is one with every kind of data" $script stopped_with_all_kinds
+fi
 case $("$SDB_PREVIOUS" --version) in
 "sdb 0."[1-5].*)
     python_check "old members are refused, and no write is lost" $script mixed
