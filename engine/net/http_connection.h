@@ -47,7 +47,6 @@ struct http_connection {
     bool in_data;         /* on_data is on the stack, and frees an upgraded connection */
     bool is_nested;       /* it is one request of an HTTP/2 connection */
     struct http2_session *http2; /* set if it is such a connection */
-    uint64_t client_id;
     uint64_t replied_ns; /* when its last reply ended; or 0 */
     /* When a large reply or a padded ping was sent that has reached the client; or 0. */
     uint64_t full_packet_ns;

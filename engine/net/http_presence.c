@@ -28,13 +28,6 @@ static bool is_recent(const struct http_server *server, uint64_t proof_ns)
     return proof_ns && server->loop->now_ns - proof_ns < server->presence.tick_ns;
 }
 
-static bool is_known_alive(const struct http_connection *connection)
-{
-    const struct http_presence_options *options = &connection->server->presence;
-
-    return options->is_alive(options->context, connection->client_id);
-}
-
 /* The handler may finish the exchange. */
 static void notify_handler(struct http_exchange *exchange, enum http_event event)
 {
@@ -105,7 +98,6 @@ static bool owes_answer(const struct http_connection *connection)
 {
     const struct http_exchange *exchange = connection->exchange;
 
-    if (!exchange->presence.has_pings) return !is_known_alive(connection);
     /* An answer would wait behind a body that nobody reads. */
     if (connection->body.state != BODY_DONE && !http_exchange_reads_body(exchange)) return false;
     return exchange->presence.answers < exchange->presence.pings && !connection->stream->has_eof;
@@ -118,17 +110,14 @@ static void check_exchange(struct http_exchange *exchange)
     struct http_presence *presence = &exchange->presence;
     const bool has_lease = (presence->is_wait || presence->is_confirming) && !presence->has_left;
 
-    if (!presence->has_pings && !has_lease) return;
+    if (!presence->has_pings) return;
     presence->silent_ticks = owes_answer(connection) ? presence->silent_ticks + 1 : 0;
-    if (presence->has_pings && ++presence->ticks_since_ping >= HTTP_TICKS_PER_PING)
-        send_ping(exchange, 0);
+    if (++presence->ticks_since_ping >= HTTP_TICKS_PER_PING) send_ping(exchange, 0);
     if (has_lease && presence->silent_ticks >= HTTP_TICKS_PER_LEASE) {
         presence->has_left = exchange->wants_close = true;
         notify_handler(exchange, HTTP_HANGUP);
     } else if (presence->silent_ticks * options->tick_ns >= options->max_silence_ns) {
         sdb__stream_abort(connection->stream);
-    } else if (presence->is_confirming && !presence->has_pings && !presence->silent_ticks) {
-        notify_handler(exchange, HTTP_CONFIRMED);
     }
 }
 
@@ -155,13 +144,6 @@ void sdb__http_server_check_presence(struct http_server *server,
     server->presence = *options;
     server->presence_timer = (struct net_timer){.run = check_all_clients, .context = server};
     sdb__timer_start(server->loop, &server->presence_timer, options->tick_ns);
-}
-
-void sdb__http_server_adopt_client(struct http_server *server, struct net_stream *stream,
-                                   uint64_t client_id)
-{
-    sdb__http_server_adopt(server, stream);
-    if (stream->handler) ((struct http_connection *)stream->context)->client_id = client_id;
 }
 
 /* ---- for handlers ------------------------------------------------------------------------- */
@@ -219,22 +201,18 @@ bool sdb__http_confirm_client(struct http_request *request, enum http_reply_size
     struct http_presence *presence = &exchange->presence;
     const struct http_connection *connection = exchange->connection;
 
-    if (!is_checked(exchange) || sdb__http_has_hung_up(request)) return true;
+    if (!presence->has_pings || sdb__http_has_hung_up(request)) return true;
     assert(!exchange->status && connection->body.state == BODY_DONE);
     if (presence->is_confirming) return false;
     presence->has_unknown_size |= size == HTTP_UNKNOWN_REPLY;
     /* Asking first takes one round trip, and asking after a rollback takes two. */
     if (size == HTTP_UNKNOWN_REPLY && connection->expects_large) size = HTTP_LARGE_REPLY;
-    if (!presence->has_pings) {
-        if (is_known_alive(connection)) return true;
-    } else if (is_recent(exchange->server, presence->proven_ns) &&
-               (size != HTTP_LARGE_REPLY || sdb__http_max_safe_reply(request) == SIZE_MAX)) {
+    if (is_recent(exchange->server, presence->proven_ns) &&
+        (size != HTTP_LARGE_REPLY || sdb__http_max_safe_reply(request) == SIZE_MAX))
         return true;
-    } else {
-        presence->is_padded = size != HTTP_SMALL_REPLY;
-        presence->asked_ns = exchange->server->loop->now_ns;
-        send_ping(exchange, presence->is_padded ? FULL_PACKET_BYTES : 1);
-    }
+    presence->is_padded = size != HTTP_SMALL_REPLY;
+    presence->asked_ns = exchange->server->loop->now_ns;
+    send_ping(exchange, presence->is_padded ? FULL_PACKET_BYTES : 1);
     presence->is_confirming = true;
     presence->confirming_ping = presence->pings;
     return false;

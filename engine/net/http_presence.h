@@ -29,17 +29,11 @@ enum {
 struct http_presence_options {
     uint64_t tick_ns;
     uint64_t max_silence_ns; /* after a ping; the connection of any request is then reset */
-    /* For a client that answers no pings: whether something else shows that it is alive. */
-    bool (*is_alive)(void *context, uint64_t client_id);
-    void *context;
 };
 
-/* From now on, checks on the clients of all unfinished requests. Call it at most once. */
+/* From now on, checks on the clients that answer pings. Call it at most once. */
 void sdb__http_server_check_presence(struct http_server *server,
                                      const struct http_presence_options *options);
-/* sdb__http_server_adopt, with the id for `is_alive`. */
-void sdb__http_server_adopt_client(struct http_server *server, struct net_stream *stream,
-                                   uint64_t client_id);
 /*
  * For `on_request`: this client answers pings. After a request or a confirmation, it awaits the
  * reply for at least HTTP_TICKS_PER_PING.

@@ -13,7 +13,6 @@ static const struct removed_setting {
 } removed_settings[] = {
     {"compatibility", {"0.4"}},
     {"forget_deleted", {"1", "on", "true", "yes"}},
-    {"legacy_behaviors", {NULL}},
     {"row_order", {"any"}},
 };
 

@@ -118,7 +118,7 @@ void sdb__server_set_leader(sdb_server *server, bool is_leader);
 #define FORWARDED_HOST "leader-with-pings"
 
 /* Serves the HTTP requests that an authenticated peer forwards on this stream. */
-void sdb__server_adopt_forwarded(sdb_server *server, struct net_stream *stream, uint64_t node_id);
+void sdb__server_adopt_forwarded(sdb_server *server, struct net_stream *stream);
 /* How often this server pings the senders of unanswered requests; 0 if it does not. */
 uint64_t sdb__server_ping_interval_ns(const sdb_server *server);
 /* In a cluster: the silence after which either end gives up on a stream with a request. */

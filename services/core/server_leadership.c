@@ -13,7 +13,7 @@
 #include "services/core/server_parts.h"
 
 enum { BARRIER_MESSAGE_BYTES = 512, STALENESS_CHECK_MS = 200 };
-enum { MIN_ELECTIONS_OF_SILENCE = 3, HEARTBEATS_OF_SILENCE = 3 };
+enum { MIN_ELECTIONS_OF_SILENCE = 3 };
 
 bool sdb__server_is_leader(const sdb_server *server)
 {
@@ -133,38 +133,23 @@ uint64_t sdb__server_max_silence_ns(const sdb_server *server)
     return (options->request_timeout_ms > min_ms ? options->request_timeout_ms : min_ms) * NET_MS;
 }
 
-/* Members up to 0.5.0 answer no pings, but they do answer heartbeats. */
-static bool answers_heartbeats(void *context, uint64_t node_id)
-{
-    const sdb_server *server = context;
-    const uint64_t heartbeat_ms = sdb__node_options(server->node)->heartbeat_ms;
-    size_t count;
-    const struct node_member *members = sdb__node_members(server->node, &count);
-
-    for (size_t i = 0; i < count; i++)
-        if (members[i].peer.id == node_id)
-            return members[i].silence_ms < HEARTBEATS_OF_SILENCE * heartbeat_ms;
-    return false;
-}
-
 void sdb__leadership_check_requesters(sdb_server *server)
 {
     struct http_presence_options options = {
-        .tick_ns = sdb__server_ping_interval_ns(server) / HTTP_TICKS_PER_PING,
-        .is_alive = answers_heartbeats, .context = server};
+        .tick_ns = sdb__server_ping_interval_ns(server) / HTTP_TICKS_PER_PING};
 
     if (!options.tick_ns) return;
     options.max_silence_ns = sdb__server_max_silence_ns(server);
     sdb__http_server_check_presence(server->parts->router.forwarded, &options);
 }
 
-void sdb__server_adopt_forwarded(sdb_server *server, struct net_stream *stream, uint64_t node_id)
+void sdb__server_adopt_forwarded(sdb_server *server, struct net_stream *stream)
 {
     struct http_server *forwarded = server->parts->router.forwarded;
 
     if (sdb__server_ping_interval_ns(server))
         sdb__stream_keep_alive(stream, sdb__server_max_silence_ns(server));
-    if (forwarded) sdb__http_server_adopt_client(forwarded, stream, node_id);
+    if (forwarded) sdb__http_server_adopt(forwarded, stream);
     else sdb__stream_abort(stream);
 }
 

@@ -47,13 +47,6 @@ enum window_function {
     WINDOW_NTH_VALUE
 };
 
-/* What the order of rows means to an aggregate or window function. One with `merge` ignores it. */
-enum row_order_use {
-    ROW_ORDER_SHOWN,
-    ROW_ORDER_IGNORED, /* except for rounding; by a ranking function, among peers */
-    ROW_ORDER_BREAKS_TIES /* it returns one of the values that compare equal */
-};
-
 /* What a call needs besides its arguments and the statement's snapshot (name_guard.h). */
 enum function_need {
     NEEDS_NOTHING,
@@ -92,7 +85,6 @@ struct function {
     uint8_t returns;     /* enum strict_type, or RETURNS_... */
     /* May set the type of a call, replace its function or arguments, or fail. Can be NULL. */
     void (*bind)(struct parse *p, struct expr *call);
-    uint8_t row_order;    /* enum row_order_use */
     uint8_t integer_args; /* a bit for each argument of which any text would count as a number */
     uint8_t text_args;    /* so many leading arguments are read as text; TEXT_ARGS_ALL */
     uint8_t needs;        /* enum function_need */

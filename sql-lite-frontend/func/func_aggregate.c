@@ -257,8 +257,7 @@ static sdb_status finish_joined(FINISH)
 
 #define SUM(word, finish)                                                                          \
     {                                                                                              \
-        .name = word, 1, 1, PURE, NULL, step_sum, finish, sizeof(struct sum), .steps = steps_sum,  \
-        .row_order = ROW_ORDER_IGNORED                                                             \
+        .name = word, 1, 1, PURE, NULL, step_sum, finish, sizeof(struct sum), .steps = steps_sum   \
     }
 #define EXTREME(word, step, sign)                                                                  \
     {.name = (word), 1, 1, PURE, NULL, (step), finish_best, sizeof(struct best),                   \
@@ -267,12 +266,12 @@ static sdb_status finish_joined(FINISH)
     {.name = (word), (args_min), 2, PURE, NULL, step_joined, finish_joined, sizeof(struct joined), \
      .text_args = 2}
 #define RANK(word, what)                                                                           \
-    {.name = (word), .purity = PURE, .window = (what), .row_order = ROW_ORDER_IGNORED}
+    {.name = (word), .purity = PURE, .window = (what)}
 
 const struct function sdb__functions_aggregate[] = {
     SUM("avg", finish_avg),
     {.name = "count", 0, 1, PURE, NULL, step_count, finish_count, sizeof(struct counted),
-     .steps = steps_count, .row_order = ROW_ORDER_IGNORED},
+     .steps = steps_count},
     RANK("cume_dist", WINDOW_CUME_DIST),
     RANK("dense_rank", WINDOW_DENSE_RANK),
     OVER("first_value", 1, 1, WINDOW_FIRST_VALUE),

@@ -240,7 +240,7 @@ const struct function sdb__functions_core[] = {
     {.name = "abs", 1, 1, PURE, f_abs},
     {.name = "changes", 0, 0, IMPURE, f_changes, .needs = NEEDS_CONNECTION},
     {.name = "coalesce", 2, ARGS_MOST, PURE, f_same, .loop = sdb__eval_coalesce},
-    {.name = "grouping", 1, 63, PURE, f_grouping, .row_order = ROW_ORDER_IGNORED},
+    {.name = "grouping", 1, 63, PURE, f_grouping},
     {.name = "if", 2, ARGS_MOST, PURE, f_same, .loop = sdb__eval_case},
     {.name = "ifnull", 2, 2, PURE, f_same, .loop = sdb__eval_coalesce},
     {.name = "iif", 2, ARGS_MOST, PURE, f_same, .loop = sdb__eval_case},

@@ -106,7 +106,6 @@ const struct function sdb__functions_decimal[] = {
     {.name = "decimal_cmp", 2, 2, PURE, f_compare},
     {.name = "decimal_mul", 2, 2, PURE, f_multiply},
     {.name = "decimal_sub", 2, 2, PURE, f_subtract},
-    {.name = "decimal_sum", 1, 1, PURE, NULL, step_sum, finish_sum, sizeof(struct total),
-     .row_order = ROW_ORDER_IGNORED},
+    {.name = "decimal_sum", 1, 1, PURE, NULL, step_sum, finish_sum, sizeof(struct total)},
     {.name = NULL},
 };

@@ -98,13 +98,9 @@ static sdb_status finish_at(const struct call *call, void *state, struct value *
 }
 
 const struct function sdb__functions_percentile[] = {
-    {.name = "median", 1, 1, PURE, NULL, step_median, finish_between, sizeof(struct numbers),
-     .row_order = ROW_ORDER_IGNORED},
-    {.name = "percentile", 2, 2, PURE, NULL, step_hundred, finish_between, sizeof(struct numbers),
-     .row_order = ROW_ORDER_IGNORED},
-    {.name = "percentile_cont", 2, 2, PURE, NULL, step_one, finish_between, sizeof(struct numbers),
-     .row_order = ROW_ORDER_IGNORED},
-    {.name = "percentile_disc", 2, 2, PURE, NULL, step_one, finish_at, sizeof(struct numbers),
-     .row_order = ROW_ORDER_IGNORED},
+    {.name = "median", 1, 1, PURE, NULL, step_median, finish_between, sizeof(struct numbers)},
+    {.name = "percentile", 2, 2, PURE, NULL, step_hundred, finish_between, sizeof(struct numbers)},
+    {.name = "percentile_cont", 2, 2, PURE, NULL, step_one, finish_between, sizeof(struct numbers)},
+    {.name = "percentile_disc", 2, 2, PURE, NULL, step_one, finish_at, sizeof(struct numbers)},
     {.name = NULL},
 };

@@ -152,7 +152,7 @@ static void watch_member(struct parse *p, struct expr **at)
 
 #define EXTREME(word, sign)                                                                        \
     {.name = (word), 1, 1, PURE, NULL, step_extreme_member, finish_extreme_member,                 \
-     sizeof(struct value), .row_order = ROW_ORDER_BREAKS_TIES, .extreme = (sign)}
+     sizeof(struct value), .extreme = (sign)}
 
 void sdb__type_as_member(struct parse *p, struct expr *x)
 {

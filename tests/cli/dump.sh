@@ -71,10 +71,9 @@ ok "beside another process it is the same dump" cmp -s n.dump guest.dump
 run "$sdb" export n.sdb users users.dump
 is "$(u32 users.dump 8):$(u32 users.dump 16)" 1:0 "a plain keyspace needs none of them"
 run "$sdb" n.sdb .dump
-like "$out" "*FROM pragma_dialect*CREATE VIEW*" "an SQL dump stops a reader without dialects"
 printf '%s\n' "$out" >n.sql
 run "$sdb" l.sdb ".read n.sql" "SELECT * FROM v"
-is "$status:$out" 0:3.5 "and loads without output"
+is "$status:$out" 0:3.5 "an SQL dump in the standard dialect loads without output"
 
 # ---- one keyspace -------------------------------------------------------------------------------
 run "$sdb" import t.sdb renamed one.dump

@@ -280,9 +280,6 @@ static const char *const removed_uses[][2] = {
     {"compatibility", "PRAGMA compatibility = '0.4.0'"},
     {"compatibility", "PRAGMA main.Compatibility('integer_division')"},
     {"compatibility", "SELECT * FROM pragma_compatibility"},
-    {"legacy_behaviors", "PRAGMA legacy_behaviors"},
-    {"legacy_behaviors", "SELECT name FROM pragma_legacy_behaviors WHERE enabled"},
-    {"legacy_behaviors", "SELECT name FROM main.pragma_legacy_behaviors()"},
     {"row_order", "PRAGMA row_order"},
     {"row_order", "PRAGMA temp.row_order = stable"},
     {"forget_deleted", "PRAGMA forget_deleted = OFF"},
@@ -301,6 +298,7 @@ START_TEST(a_removed_pragma_may_ask_for_the_only_behavior)
           "PRAGMA forget_deleted = ON; PRAGMA forget_deleted = 1; PRAGMA forget_deleted = TRUE;"
           "SELECT count(*) FROM pragma_pragma_list WHERE name IN ('compatibility', 'row_order', "
           "'forget_deleted', 'legacy_behaviors')", "0");
+    DO("PRAGMA legacy_behaviors"); /* sdb import of 0.6.0 asks a server for those that it has */
     GIVES("CREATE TABLE pragma_row_order(a); SELECT count(*) FROM pragma_row_order", "0");
 }
 END_TEST

@@ -224,7 +224,7 @@ struct dumping {
     struct bytebuf select;
     const char *table;
     struct bytebuf last; /* statements that need the whole schema */
-    bool for_sqlite, is_damaged, has_keyspaces, has_autoincrement, requires_dialects, is_declared;
+    bool for_sqlite, is_damaged, has_keyspaces, has_autoincrement, is_declared;
     int done;
 };
 
@@ -379,14 +379,6 @@ static int dump_on_demand_view(struct dumping *d, const char *name, const char *
     return dump_rows(d, "REFRESH MATERIALIZED VIEW ", name, true);
 }
 
-/* Releases before 0.4.0 ignore dialect comments and PRAGMA dialect, but fail at this statement. */
-static void require_dialects(struct dumping *d)
-{
-    if (!d->requires_dialects)
-        (void)puts("SELECT 'this dump needs sdb 0.4.0 or later' FROM pragma_dialect WHERE false;");
-    d->requires_dialects = true;
-}
-
 /* Returns false if the entry needs no special treatment. */
 static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
 {
@@ -396,7 +388,6 @@ static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
     bool is_handled = true;
 
     bytebuf_add(&text, sql.data, sql.size);
-    if (!d->for_sqlite && plaintable_is_standard(bytebuf_text(&text))) require_dialects(d);
     if (text.failed)
         d->done = tool_fail(d->shell->tool, "out of memory");
     else if (vtab_is_definition(bytebuf_text(&text)))
@@ -556,7 +547,6 @@ static int dump_dialect(struct dumping *d, const struct args *args, const char *
     if (status != SDB_OK) return tool_fail_status(d->shell->tool, status);
     d->names_dialects = is_standard && args->count && !d->for_sqlite;
     if (!is_standard || args->count || d->for_sqlite) return STATUS_DONE;
-    require_dialects(d);
     (void)printf("PRAGMA dialect=%s;\n", name);
     return STATUS_DONE;
 }

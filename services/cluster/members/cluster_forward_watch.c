@@ -103,7 +103,8 @@ static void check_silences(void *context)
 
 static void on_accepted(void *context, const struct peer_node *from, struct net_stream *stream)
 {
-    sdb__server_adopt_forwarded(((struct cluster *)context)->server, stream, from->id);
+    (void)from;
+    sdb__server_adopt_forwarded(((struct cluster *)context)->server, stream);
 }
 
 void sdb__forwarder_init(struct cluster *cluster)

@@ -178,7 +178,7 @@ static sdb_status finish_distinct_count(FINISH_PARAMS)
 
 const struct function sdb__functions_frequency[] = {
     {PURE_AGGREGATE("approx_count_distinct", 1, step_distinct_count, finish_distinct_count,
-                    struct distinct_counter, STRICT_INTEGER), .row_order = ROW_ORDER_IGNORED},
+                    struct distinct_counter, STRICT_INTEGER)},
     {PURE_AGGREGATE("mode", 1, step_mode, finish_mode, struct mode_table, RETURNS_FIRST)},
     {.name = NULL},
 };

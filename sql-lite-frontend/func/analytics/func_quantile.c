@@ -200,8 +200,7 @@ static sdb_status finish_continuous(FINISH_PARAMS)
 static void bind_quantile_cont(struct parse *p, struct expr *x)
 {
     static const struct function of_decimals = {PURE_AGGREGATE(
-        "quantile_cont", 2, step_quantile, finish_continuous, struct quantile, RETURNS_FIRST),
-        .row_order = ROW_ORDER_IGNORED};
+        "quantile_cont", 2, step_quantile, finish_continuous, struct quantile, RETURNS_FIRST)};
     struct expr **first = &x->list.first->expr;
     const struct strict given = (*first)->strict;
     struct strict type = strict_of(given.hint ? given.hint : given.type);
@@ -225,7 +224,7 @@ static void bind_quantile_cont(struct parse *p, struct expr *x)
 const struct function sdb__functions_quantile[] = {
     DISCRETE_QUANTILE("quantile"),
     {PURE_AGGREGATE("quantile_cont", 2, step_real_quantile, finish_continuous, struct quantile,
-                    STRICT_REAL), .bind = bind_quantile_cont, .row_order = ROW_ORDER_IGNORED},
+                    STRICT_REAL), .bind = bind_quantile_cont},
     DISCRETE_QUANTILE("quantile_disc"),
     {.name = NULL},
 };

@@ -135,15 +135,15 @@ static const char *const selective[] = {
      "18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, "
      "41, 42, 43, 44, 45, 46, 47, 48, 49, 50)"),
     "SELECT v FROM a WHERE k = 'k5' OR id = 7", "SELECT v FROM a WHERE state = 'done' AND at = 7",
-    /* lists, whose rows come in the order of the table */
+    /* lists */
     "SELECT v FROM a WHERE id = ANY(list_value(9, 3, NULL, 9))",
-    "SELECT v FROM a WHERE list_contains(list_value('k9', 'K8', 'k8', 'k11'), k)",
+    "SELECT v FROM a WHERE list_contains(list_value('k9', 'K8', 'k8', 'k11'), k) ORDER BY v",
     "SELECT v FROM a WHERE at = ANY(json_array(70, '7', 14.0, json('[21]')) ->> '$')",
     "SELECT v FROM a WHERE lower(k) = ANY(string_split('k2,k1', ',')) OR id = 5",
     "SELECT v FROM a WHERE state = ANY(list_value('new'))",
     "SELECT v FROM a WHERE at = ANY((SELECT list(id) FROM p))",
     "SELECT id FROM a WHERE g = ANY(list_value(1, 2, 3, 4, 5, 6)) ORDER BY at LIMIT 3",
-    "SELECT p.id, a.v FROM p LEFT JOIN a ON a.at = ANY(list_value(p.id, p.id + 1))",
+    "SELECT p.id, a.v FROM p LEFT JOIN a ON a.at = ANY(list_value(p.id, p.id + 1)) ORDER BY 1, 2",
     "SELECT v FROM w WHERE k = ANY(list_value('k7', 'k5'))",
     "SELECT at, n FROM totals WHERE at = ANY(list_value(70, 7, NULL, 7))",
     "SELECT * FROM (SELECT DISTINCT k FROM a) WHERE list_contains(list_value('k9', 'k8'), k)",
@@ -321,8 +321,9 @@ END_TEST
 
 START_TEST(wide_rows_are_not_sorted_if_an_index_has_their_order)
 {
-    static const char *const orders[] = {"ORDER BY name", "ORDER BY g", "ORDER BY g DESC",
-                                         "ORDER BY g NULLS LAST", "ORDER BY g DESC NULLS FIRST",
+    static const char *const orders[] = {"ORDER BY name", "ORDER BY g", "ORDER BY g NULLS LAST",
+                                         "ORDER BY g DESC, rowid DESC",
+                                         "ORDER BY g DESC NULLS FIRST, rowid DESC",
                                          "WHERE rowid % 2 ORDER BY g DESC, rowid DESC"};
 
     DO("CREATE TABLE n(name TEXT PRIMARY KEY, g INT, data BLOB); CREATE INDEX n_g ON n(g);"

@@ -44,7 +44,7 @@ like "$status:$err" "1:*needs a token*SDB_TOKEN*" "the shell says how to give a 
 run "$sdb" "$url" --token-file server.conf "SELECT 1"
 like "$status:$err" "1:*does not hold one token*" "another file is not sent as a token"
 export SDB_TOKEN_FILE=app.sdb.token
-for pragma in "compatibility = '0.3'" legacy_behaviors; do
+for pragma in "compatibility = '0.3'" "row_order = stable"; do
     run "$sdb" "$url" "PRAGMA $pragma"
     like "$status:$err" "1:*has been removed*changelog*" "PRAGMA $pragma points to the changelog"
 done

@@ -461,8 +461,7 @@ START_TEST(a_search_visits_few_rows)
 }
 END_TEST
 
-/* The answers are those of release 0.4.0, which searched by neither. */
-START_TEST(ranges_and_lists_change_no_order_and_add_no_error)
+START_TEST(ranges_and_lists_add_no_error)
 {
     DO("PRAGMA dialect = standard; CREATE TABLE many(id INTEGER PRIMARY KEY, a INT, b INT);"
        "CREATE INDEX many_a ON many(a); CREATE INDEX many_b ON many(b);"
@@ -472,9 +471,12 @@ START_TEST(ranges_and_lists_change_no_order_and_add_no_error)
        "CREATE TABLE none(id INTEGER PRIMARY KEY, at TIMESTAMP);"
        VIEW "v AS SELECT a, count(*) n FROM many GROUP BY a;"
        VIEW "w AS SELECT at, count(*) n FROM none GROUP BY at");
-    GIVES("SELECT a FROM few JOIN v ON a BETWEEN k AND k + 1 WHERE id + 0 < 2", "299;300;300;301");
-    GIVES("SELECT m.id FROM few JOIN many m ON b = few.id WHERE m.id = ANY([99, 100])", "100;99");
-    GIVES("SELECT m.id FROM few JOIN many m ON m.id = ANY([k]) WHERE few.id + 0 < 2", "299;300");
+    GIVES("SELECT a FROM few JOIN v ON a BETWEEN k AND k + 1 WHERE id + 0 < 2 ORDER BY +a",
+          "299;300;300;301");
+    GIVES("SELECT m.id FROM few JOIN many m ON b = few.id WHERE m.id = ANY([99, 100]) "
+          "ORDER BY +b", "100;99");
+    GIVES("SELECT m.id FROM few JOIN many m ON m.id = ANY([k]) WHERE few.id + 0 < 2 "
+          "ORDER BY +k", "299;300");
     GIVES("SELECT count(*) FROM w WHERE at > ('x' || 1)::TIMESTAMP", "0");
     GIVES("SELECT count(*) FROM none WHERE id = ANY(('[1' || ',')::INT[])", "0");
     DO("DELETE FROM none WHERE id = ANY(('[1' || ',')::INT[])");
@@ -648,7 +650,7 @@ int main(void)
     tcase_add_test(cases, lists_and_lambdas_are_maintained);
     tcase_add_test(cases, a_primary_key_determines_its_row);
     tcase_add_test(cases, a_search_visits_few_rows);
-    tcase_add_test(cases, ranges_and_lists_change_no_order_and_add_no_error);
+    tcase_add_test(cases, ranges_and_lists_add_no_error);
     tcase_add_test(cases, long_keys_come_in_order);
     tcase_add_test(cases, only_an_index_on_an_aggregate_makes_writers_of_a_group_conflict);
     tcase_add_test(cases, an_index_follows_deleted_and_restored_extremes);

@@ -166,7 +166,7 @@ START_TEST(removed_settings_are_refused)
         {"PRAGMA compatibility = '0.4.0'", REMOVED("compatibility")},
         {"PRAGMA main.row_order = stable", REMOVED("row_order")},
         {"PRAGMA forget_deleted = 0", REMOVED("forget_deleted")},
-        {"SELECT * FROM pragma_legacy_behaviors", REMOVED("legacy_behaviors")}};
+        {"SELECT * FROM pragma_compatibility", REMOVED("compatibility")}};
 
     OPENS("file:a.db?mode=rwc&compatibility=0.5.0", RWC, "1: " REMOVED("compatibility"));
     EQ(access("a.db", F_OK), -1);

@@ -50,7 +50,7 @@ static sdb_status start_mock(sdb_server *server, void **out_state)
 
 static void adopt(void *server, struct net_stream *stream)
 {
-    sdb__server_adopt_forwarded(server, stream, 0);
+    sdb__server_adopt_forwarded(server, stream);
 }
 
 static size_t on_reply(void *context, uint8_t *data, size_t size)
