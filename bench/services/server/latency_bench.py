@@ -98,8 +98,6 @@ def start_servers(topology: str) -> Iterator[Server]:
         if topology == "cluster":
             for name in ("b.sdb", "c.sdb"):
                 start(name, *member, "--join", first.facts["cluster"])
-            while not first.request("GET", "/v1/cluster")["interleaves"]:
-                time.sleep(0.1)
         yield first
 
 

@@ -32,7 +32,6 @@ enum {
     FORMAT_LEVEL_CURRENT = FORMAT_LEVEL_END - 1,
     FORMAT_LEVEL_OLDEST = FORMAT_LEVEL_0_6 /* that a member or a replica may have */
 };
-enum { FORMAT_LEVEL_0_3 = 2, FORMAT_LEVEL_0_4 };
 
 /* These formats have no bit of their own, and share one that is as new. */
 enum {

@@ -108,11 +108,9 @@ static void get_status(struct api_request *request)
     write_text(&out, ",");
     write_id(&out, "leader", node->leader);
     sdb__write_format(&out, ",\"state\":\"%s\",\"role\":\"%s\",\"term\":%" PRIu64
-                      ",\"commit_index\":%" PRIu64 ",\"applied_index\":%" PRIu64
-                      ",\"interleaves\":%s",
+                      ",\"commit_index\":%" PRIu64 ",\"applied_index\":%" PRIu64,
                       states[node->state], sdb__node_role_name(node->role), node->term,
-                      node->commit_index, node->applied_index,
-                      node->role == NODE_LEADER ? "true" : "false");
+                      node->commit_index, node->applied_index);
     write_format_version(&out, request->server->db);
     write_readiness(&out, cluster);
     write_milliseconds(&out, "age_ms", node->report_age_ms);
@@ -293,7 +291,7 @@ static void confirm_route(struct api_request *request)
 static const char status_schema[] = OBJECT(
     TEXT("cluster") "," TEXT("id") "," TEXT("leader") "," TEXT("state") "," TEXT("role") ","
     NUMBER("term") "," NUMBER("commit_index") "," NUMBER("applied_index") ","
-    "\"interleaves\":{\"type\":\"boolean\"}," TEXT("format") "," TEXT("format_limited_by") ","
+    TEXT("format") "," TEXT("format_limited_by") ","
     "\"ready\":{\"type\":\"boolean\"}," TEXT("reason") "," TEXT("message") "," NUMBER("age_ms") ","
     "\"members\":{\"type\":\"array\",\"items\":" OBJECT(
         TEXT("id") "," TEXT("role") "," TEXT("address") "," TEXT("url") "," TEXT("health") ","

@@ -114,7 +114,7 @@ static unsigned own_bit(void)
 
 static bool is_old(void)
 {
-    return sdb__format_level_own() < FORMAT_LEVEL_CURRENT;
+    return has_old_releases() && sdb__format_level_own() < FORMAT_LEVEL_END;
 }
 
 static void choose_release(struct member *member)
@@ -124,7 +124,10 @@ static void choose_release(struct member *member)
         world->old_members &= ~own_bit();
         sim_count("upgrades");
     }
-    if (world->old_members & own_bit()) sdb__format_level_set_own(old_format_level());
+    if (!has_old_releases()) return;
+    sdb__format_level_set_next(NEXT_RELEASE_FEATURE);
+    sdb__format_level_set_own(world->old_members & own_bit() ? FORMAT_LEVEL_CURRENT
+                                                             : FORMAT_LEVEL_END);
 }
 
 /* The next process has the current release. */

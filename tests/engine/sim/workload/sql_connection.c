@@ -39,15 +39,6 @@ static bool is_unreadable(const struct statement *statement, sdb_status status)
            strcmp(statement->text, "VACUUM") == 0 && strstr(sdb_errmsg(), "Input/output error");
 }
 
-/* A member that is cut off before it has stated its format level counts as an older release. */
-static bool awaits_format_level(sdb_status status)
-{
-    return status == SDB_INVALID && world->topology == TOPOLOGY_CLUSTER && !has_old_releases() &&
-           (world->faults & (FAULT_NETWORK | FAULT_PROCESS)) &&
-           sim_now_ns() < world->faults_end_ns + RECOVERY_NS &&
-           strstr(sdb_errmsg(), "needs the storage format");
-}
-
 sdb_status run_statement(struct connection *connection, const struct statement *statement)
 {
     const int64_t *params = statement->params;
@@ -63,8 +54,7 @@ sdb_status run_statement(struct connection *connection, const struct statement *
         if (statement->on_row) statement->on_row(statement->context, stmt);
     if (status == SDB_END)
         status = SDB_OK;
-    else if (status != statement->expected_error && !is_unreadable(statement, status) &&
-             !awaits_format_level(status))
+    else if (status != statement->expected_error && !is_unreadable(statement, status))
         (void)succeeds(connection->client, statement->text, status);
     sdb_stmt_free(stmt);
     return status;

@@ -157,7 +157,7 @@ static void *create_views(struct client *client)
 
 static bool views_are_chosen(void)
 {
-    return sql_is_chosen() && !has_old_releases() && sim_flag("materialized_views", 40);
+    return sql_is_chosen() && sim_flag("materialized_views", 40);
 }
 
 const struct activity sql_view_writers = {

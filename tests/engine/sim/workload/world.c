@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "engine/base/invariant.h"
-#include "index/kv/core/format_level.h"
 #include "tests/engine/sim/workload/planted_faults.h"
 #include "tests/engine/sim/workload/storage/own_ids.h"
 
@@ -45,11 +44,6 @@ void world_enter(struct world *shared)
 bool has_old_releases(void)
 {
     return world->topology != TOPOLOGY_ONE_FILE && sim_flag("old_releases", 30);
-}
-
-unsigned old_format_level(void)
-{
-    return (unsigned)sim_knob("old_format_level", FORMAT_LEVEL_0_3, FORMAT_LEVEL_0_4);
 }
 
 bool has_clock_steps(void)

@@ -11,7 +11,6 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mem.h"
 #include "index/kv/core/above.h"
-#include "index/kv/core/format_level.h"
 #include "tests/engine/sim/workload/activities.h"
 
 enum { KEYS = 6, HEAD_BYTES = 8, VALUE_MAX = 70000, APPENDED = 'a', RETRY_MS = 500 };
@@ -56,17 +55,10 @@ static sdb_status change_some(sdb_txn *txn, void *keyspace)
 
 static void write_values(struct client *client, sdb_keyspace *keyspace)
 {
-    const unsigned known_before = world->known_members;
-
     if (!SUCCEEDS(client,
                   sdb_txn_run(client->db, SDB_TXN_WRITE, change_some, keyspace, RETRY_MS)))
         return;
     sim_count("commits of compressible values");
-    /* A cluster removes a member that has lost its disk. */
-    if (world->old_members & known_before &&
-        !(world->topology == TOPOLOGY_CLUSTER && world->has_lost_disk) &&
-        sdb__db_format_level_in_use(client->db) >= FORMAT_LEVEL_0_6)
-        sim_fail("%s compresses values that a member cannot read", client->name);
 }
 
 /* `bytes` are those of the value from `offset` on. */
