@@ -33,12 +33,10 @@ SDB_MUST_USE sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature);
 /* The same for any number of features. The owner checks all before it stores one. */
 SDB_MUST_USE sdb_status sdb__db_need_features(sdb_db *db, uint32_t features);
 /*
- * False while that would fail, so that the caller can keep an older form. On a follower, it is also
- * false for a new feature that the leader has not used yet. In a guest, it asks the owner.
+ * False while that would fail. On a follower, it is also false for a new feature that the leader
+ * has not used yet. In a guest, it asks the owner.
  */
 bool sdb__db_may_use_feature(sdb_db *db, uint32_t feature);
-/* sdb__db_need_feature for a caller that has an older form, so a refusal is no error. */
-SDB_MUST_USE sdb_status sdb__db_try_feature(sdb_db *db, uint32_t feature, bool *out_is_granted);
 
 /* The size of all that is committed, written to the file or not, and of `more_bytes`, in pages. */
 uint64_t sdb__db_content_pages(sdb_db *db, uint64_t more_bytes);

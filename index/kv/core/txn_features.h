@@ -20,10 +20,6 @@
  * reader joins later, the commit fails with SDB_CONFLICT.
  */
 SDB_MUST_USE sdb_status sdb__txn_need_feature(sdb_txn *txn, uint32_t feature);
-/* The same for a caller that has an older form, so a refusal is no error. */
-SDB_MUST_USE sdb_status sdb__txn_try_feature(sdb_txn *txn, uint32_t feature, bool *out_is_granted);
-/* The bits that the commit would have to store. */
-uint32_t sdb__txn_pending_features(const sdb_txn *txn);
 
 /* For the transaction itself, before its commit. */
 SDB_MUST_USE sdb_status sdb__txn_store_features(sdb_txn *txn);

@@ -123,16 +123,6 @@ sdb_status sdb__db_need_features(sdb_db *db, uint32_t features)
     return features ? sdb__db_need_feature(db, features) : SDB_OK;
 }
 
-sdb_status sdb__db_try_feature(sdb_db *db, uint32_t feature, bool *out_is_granted)
-{
-    *out_is_granted = false;
-    if (!sdb__db_may_use_feature(db, feature)) return SDB_OK;
-    const sdb_status status = sdb__db_need_feature(db, feature);
-
-    *out_is_granted = status == SDB_OK;
-    return status == SDB_INVALID ? SDB_OK : status; /* an older reader has just joined */
-}
-
 /* ---- compressed values -------------------------------------------------------------------- */
 
 struct compression_search {

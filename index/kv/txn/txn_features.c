@@ -52,17 +52,6 @@ sdb_status sdb__txn_need_feature(sdb_txn *txn, uint32_t feature)
     return defer_feature(txn, feature) ? SDB_OK : sdb__db_need_features(txn->db, feature);
 }
 
-sdb_status sdb__txn_try_feature(sdb_txn *txn, uint32_t feature, bool *out_is_granted)
-{
-    *out_is_granted = defer_feature(txn, feature);
-    return *out_is_granted ? SDB_OK : sdb__db_try_feature(txn->db, feature, out_is_granted);
-}
-
-uint32_t sdb__txn_pending_features(const sdb_txn *txn)
-{
-    return txn->writes.features;
-}
-
 sdb_status sdb__txn_store_features(sdb_txn *txn)
 {
     const uint32_t features = txn->writes.features;

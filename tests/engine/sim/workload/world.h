@@ -128,7 +128,7 @@ void world_enter(struct world *shared);
 /* Whether members start with an older format level, and are upgraded during the run. */
 bool has_old_releases(void);
 /* With old releases, only upgraded members have this feature. No other activity uses it. */
-#define NEXT_RELEASE_FEATURE FEATURE_SQL_SHAPES
+#define NEXT_RELEASE_FEATURE FEATURE_SQL_GEOGRAPHY
 /* Whether the handles of each process have one memory budget. */
 bool shares_memory(void);
 /* Whether handles are opened with mmap_bytes. */
