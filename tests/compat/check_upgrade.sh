@@ -43,8 +43,7 @@ for version in $versions; do
         sh "$compat/build_release.sh" "$version" "$cache/$version" || done_testing
 done
 for version in $versions; do
-    # Releases before 0.3.0 have no procedure for a rolling upgrade.
-    if [ -f "$cache/$version/src/docs/cluster/operations.md" ]; then
+    if [ "$version" != 0.1.0 ]; then # it has no cluster
         passes "$version: a cluster is upgraded, or its members are refused" "$version-cluster" \
             cluster_upgrade
     fi
