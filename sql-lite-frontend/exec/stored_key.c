@@ -266,6 +266,5 @@ sdb_status sdb__key_lock_labels(sdb_txn *txn, sdb_keyspace *keyspace)
     const sdb_slice unused_key = {"", 1};
 
     if (MUTANT(labels_chosen_concurrently)) return SDB_OK;
-    TRY(sdb_put(txn, keyspace, unused_key, (sdb_slice){NULL, 0}));
-    return sdb_del(txn, keyspace, unused_key);
+    return sdb__del_known(txn, keyspace, unused_key); /* without a put, it is never forgotten */
 }

@@ -190,6 +190,24 @@ START_TEST(concurrent_writers_cannot_add_equal_keys)
 }
 END_TEST
 
+START_TEST(a_large_transaction_keeps_its_lock_on_equal_keys)
+{
+    static const char churn[] = "REPLACE INTO work(v) SELECT 'x' FROM generate_series(1, 12000)";
+    sdb_sql *first = sql;
+
+    DO("CREATE TABLE u(id INTEGER PRIMARY KEY, s UNIQUE COLLATE fold);"
+       "CREATE TABLE work(k INTEGER PRIMARY KEY, v UNIQUE); BEGIN");
+    DO(churn);
+    DO("INSERT INTO u VALUES(1, 'z'), (3, 'A'); DELETE FROM u WHERE id = 1");
+    DO(churn);
+    OK(sdb_sql_open(db, NULL, &sql));
+    define(fold);
+    DO("INSERT INTO u VALUES(2, 'a')");
+    ck_assert_int_eq(sdb_sql_exec(first, "COMMIT", NULL, NULL), SDB_CONFLICT);
+    sdb_sql_close(first);
+}
+END_TEST
+
 START_TEST(foreign_keys_and_upserts_use_it)
 {
     DO("PRAGMA foreign_keys = ON; CREATE TABLE p(k PRIMARY KEY COLLATE fold);"
@@ -290,6 +308,7 @@ int main(void)
     tcase_add_loop_test(cases, a_lookup_compares_few_texts, 0,
                         (int)suite_count(3, sizeof arrival_orders / sizeof *arrival_orders));
     tcase_add_test(cases, concurrent_writers_cannot_add_equal_keys);
+    tcase_add_test(cases, a_large_transaction_keeps_its_lock_on_equal_keys);
     tcase_add_test(cases, foreign_keys_and_upserts_use_it);
     tcase_add_test(cases, nocase_compares_only_sizes_after_a_nul);
     tcase_add_test(cases, nocase_keys_of_earlier_releases_are_found);
