@@ -58,6 +58,8 @@ static const char *check_pragma(struct sql_connection *connection, const sdb_acc
         return NULL;
     /* A removed pragma changes nothing, and its own error points to the changelog. */
     if (sdb__removed_setting_check(name, NULL) != SDB_OK) return NULL;
+    /* sdb import of 0.6.0 reads this pragma, which is unknown and thus has no rows. */
+    if (sdb__http_has_token("legacy_behaviors", name)) return NULL;
     if (sdb__http_has_token("database_list", name))
         return connection->role < SDB_ROLE_ADMIN ? needs_admin : NULL;
     if (sdb__http_has_token("vacuum, wal_checkpoint", name)) {

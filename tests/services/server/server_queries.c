@@ -111,6 +111,7 @@ START_TEST(requests_share_no_state)
     EXPECT(client_sql(WRITER, "CREATE TABLE g(x, y AS (x / 2) UNIQUE ON CONFLICT REPLACE); "
                               "INSERT INTO g VALUES (2); INSERT INTO g VALUES (3)"),
            200, "ON CONFLICT drops a row");
+    EXPECT(client_sql(WRITER, "PRAGMA legacy_behaviors"), 200, "");
     EXPECT(client_sql(ADMIN, "BEGIN"), 403, "one transaction");
     EXPECT(client_sql(WRITER, "SAVEPOINT s"), 200, "");
     EXPECT(client_sql(WRITER, "RELEASE s"), 400, "no such savepoint");
