@@ -14,6 +14,7 @@ static const struct removed_setting {
     {"compatibility", {"0.4"}},
     {"forget_deleted", {"1", "on", "true", "yes"}},
     {"row_order", {"any"}},
+    {"SDB_S3_CREDENTIAL_ORDER", {"sdb"}},
 };
 
 sdb_status sdb__removed_setting_check(const char *name, const char *value)

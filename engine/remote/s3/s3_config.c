@@ -221,32 +221,14 @@ static sdb_status choose_retries(const sdb_s3_options *options, const struct s3_
     return sdb__s3_choose_number("SDB_S3_THROTTLE_MS", 0, throttle, 86400000, &config->throttle_ms);
 }
 
-/* botocore acts on these settings, which the default order ignores. */
-static sdb_status refuse_ignored_settings(const struct s3_profile *profile)
+static sdb_status refuse_removed_variables(void)
 {
-    static const char *const selectors[] = {"AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_CONFIG_FILE",
-                                            "AWS_SHARED_CREDENTIALS_FILE"};
+    const char *order = s3_variable("SDB_S3_CREDENTIAL_ORDER");
+    const char *rules = s3_variable("SDB_S3_COMPATIBILITY");
 
-    for (size_t i = 0; i < sizeof selectors / sizeof *selectors; i++)
-        if (secure_getenv(selectors[i]) && !s3_variable(selectors[i]))
-            return FAIL(SDB_INVALID, "%s is empty; give it a value or unset it", selectors[i]);
-    if (!ascii_casecmp(s3_first(profile->accelerates, "false"), "true"))
-        return FAIL(SDB_INVALID, "use_accelerate_endpoint is not supported");
-    if (!strcmp(s3_first(profile->signature_version, "s3v4"), "s3v4")) return SDB_OK;
-    return FAIL(SDB_INVALID, "a signature_version other than s3v4 is not supported");
-}
-
-static sdb_status choose_rules(struct s3_config *config)
-{
-    const char *order = s3_first(s3_variable("SDB_S3_CREDENTIAL_ORDER"), "sdb");
-    const char *removed = s3_variable("SDB_S3_COMPATIBILITY");
-
-    if (removed && sdb__removed_setting_check("compatibility", removed) != SDB_OK)
+    if (rules && sdb__removed_setting_check("compatibility", rules) != SDB_OK)
         return sdb__status_add(SDB_INVALID, "SDB_S3_COMPATIBILITY");
-    config->follows_botocore = !strcmp(order, "botocore");
-    if (!config->follows_botocore && strcmp(order, "sdb") != 0)
-        return FAIL(SDB_INVALID, "SDB_S3_CREDENTIAL_ORDER must be sdb or botocore");
-    return SDB_OK;
+    return order ? sdb__removed_setting_check("SDB_S3_CREDENTIAL_ORDER", order) : SDB_OK;
 }
 
 static sdb_status choose_profile(struct arena *arena, const sdb_s3_options *options,
@@ -255,13 +237,10 @@ static sdb_status choose_profile(struct arena *arena, const sdb_s3_options *opti
     const char *name = s3_variable("AWS_PROFILE");
     const char *older = s3_variable("AWS_DEFAULT_PROFILE");
 
-    name = config->follows_botocore ? s3_first(older, name) : s3_first(name, older);
-    name = s3_first(options->profile, name);
+    name = s3_first(options->profile, s3_first(name, older));
     TRY(s3_copy_setting(arena, s3_first(name, "default"), &config->source.profile));
     TRY(sdb__s3_load_profile(arena, config, profile));
-    if (config->follows_botocore) TRY(refuse_ignored_settings(profile));
-    if (!name || profile->is_found || (!config->follows_botocore && !strcmp(name, "default")))
-        return SDB_OK;
+    if (!name || profile->is_found || !strcmp(name, "default")) return SDB_OK;
     return FAIL(SDB_INVALID, "the AWS profile \"%.100s\" is in neither the credentials file "
                              "nor the config file", name);
 }
@@ -273,7 +252,7 @@ sdb_status sdb__s3_config_load(struct arena *arena, const sdb_s3_options *option
     struct s3_profile profile = {0};
 
     *out_config = (struct s3_config){.timeout_ms = 10000, .max_attempts = 5};
-    TRY(choose_rules(out_config));
+    TRY(refuse_removed_variables());
     TRY(choose_profile(arena, options, &profile, out_config));
     TRY(choose_variants(&profile, out_config));
     TRY(choose_endpoint(arena, options, &profile, bucket, out_config));

@@ -53,7 +53,6 @@ struct s3_config {
     unsigned part_mib;    /* the size of all parts; 0: they grow */
     bool is_virtual_host, is_requester_pays;
     bool uses_fips, s3_uses_dual_stack, sts_uses_dual_stack, ignores_endpoint_urls;
-    bool follows_botocore; /* SDB_S3_CREDENTIAL_ORDER */
     bool is_amazon; /* no endpoint is set, so it follows from the region */
     struct s3_endpoint endpoint;
 };
@@ -98,14 +97,11 @@ static inline sdb_status s3_copy_setting(struct arena *arena, const char *value,
 struct s3_profile {
     bool is_found;
     bool has_shared_keys; /* `keys` are from the credentials file */
-    bool follows_botocore;   /* in: SDB_S3_CREDENTIAL_ORDER */
     bool has_stray_key;      /* a key ID precedes the first section of a file */
-    bool lacks_home;         /* a file under ~/ was not read, because HOME is not set */
     const char *unexpanded_path; /* of a missing file, with $NAME or ~USER */
     struct s3_keys keys;
     const char *security_token; /* the older name of keys.token */
     const char *fips, *dual_stack, *s3_dual_stack, *ignores_endpoint_urls;
-    const char *accelerates, *signature_version;
     const char *region, *endpoint, *s3_endpoint, *ca_bundle, *addressing, *max_attempts;
     const char *role_arn, *session_name, *token_file, *process, *sso, *login;
     const char *instance_endpoint, *instance_mode, *requires_imdsv2;

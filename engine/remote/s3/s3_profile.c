@@ -84,8 +84,6 @@ static const struct profile_setting {
     {false, "s3", "endpoint_url", offsetof(struct s3_profile, s3_endpoint)},
     {false, "s3", "addressing_style", offsetof(struct s3_profile, addressing)},
     {false, "s3", "use_dualstack_endpoint", offsetof(struct s3_profile, s3_dual_stack)},
-    {false, "s3", "use_accelerate_endpoint", offsetof(struct s3_profile, accelerates)},
-    {false, "s3", "signature_version", offsetof(struct s3_profile, signature_version)},
     {true, "s3", "endpoint_url", offsetof(struct s3_profile, s3_service_endpoint)},
     {true, "sts", "endpoint_url", offsetof(struct s3_profile, sts_service_endpoint)},
     {0}};
@@ -127,7 +125,7 @@ static void merge_section(struct s3_profile *profile, struct s3_profile *section
         keys.token = s3_first(keys.token, section->security_token);
     }
     /* Only a secret that would otherwise be missing is taken from the other file. */
-    if (!profile->follows_botocore) keys.secret = s3_first(keys.secret, profile->keys.secret);
+    keys.secret = s3_first(keys.secret, profile->keys.secret);
     profile->keys = keys;
     profile->is_found = true;
 }
@@ -138,7 +136,6 @@ sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name, enum
     const char *group = NULL;
     size_t group_indent = 0;
     struct s3_profile section = {0}, defaults = {0}, stray = {0}, *target = &stray;
-    unsigned key_ids = 0;
 
     if (strlen(text) != size) return FAIL(SDB_INVALID, "it has a NUL byte; save it as UTF-8");
     if (!strncmp(text, "\xef\xbb\xbf", 3)) text += 3;
@@ -157,19 +154,13 @@ sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name, enum
         if (!mark) continue;
         *mark = '\0';
         if (*line == '[') {
-            line = profile->follows_botocore ? line + 1 : trim(line + 1);
+            line = trim(line + 1);
             target = !strcmp(line, "DEFAULT") ? &defaults : NULL;
             if (!names_section(line, name, kind)) continue;
-            if (profile->follows_botocore) section = (struct s3_profile){0};
-            if (kind != S3_CREDENTIALS_SECTION) key_ids = 0;
             section.is_found = true;
             target = &section;
             continue;
         }
-        if (target == &section && !group && !ascii_casecmp(trim(line), "aws_access_key_id"))
-            key_ids++;
-        if (key_ids > 1 && profile->follows_botocore)
-            return FAIL(SDB_INVALID, "line %u gives the profile a second key ID", number);
         if (target) set_value(target, kind, group, trim(line), trim(mark + 1));
         if (!group && !*trim(mark + 1)) {
             group = trim(line);
@@ -232,7 +223,6 @@ static sdb_status load_from_path(struct arena *arena, const char *path, const ch
     size_t size = 0;
 
     if (!strncmp(path, "~/", 2)) {
-        profile->lacks_home = !home;
         if (!home) return SDB_OK;
         path = sdb__s3_format(arena, "%s%s", home, path + 1);
         if (!path) return SDB_NOMEM;
@@ -281,7 +271,6 @@ sdb_status sdb__s3_load_profile(struct arena *arena, const struct s3_config *con
 {
     const char *name = config->source.profile, *configured_id;
 
-    profile->follows_botocore = config->follows_botocore;
     TRY(load_section(arena, name, S3_PROFILE_SECTION, profile));
     configured_id = profile->keys.id;
     TRY(load_section(arena, name, S3_CREDENTIALS_SECTION, profile));

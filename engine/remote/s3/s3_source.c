@@ -4,7 +4,6 @@
  *
  * The first source that is configured is the only one: if it fails, a later one could act under
  * another identity. The order is botocore's, with the exceptions in docs/files/s3.md.
- * SDB_S3_CREDENTIAL_ORDER=botocore removes those.
  */
 #include "engine/base/ascii.h"
 #include "engine/base/clock.h"
@@ -172,21 +171,17 @@ static sdb_status use_profile_or_platform(struct arena *arena, const struct s3_p
     const bool has_keys = profile->has_shared_keys ||
                           ((profile->keys.id || profile->keys.secret) && !profile->process &&
                            !profile->sso && !profile->login);
-    const bool reads_variables =
-        !ignores_variables && (config->follows_botocore || (!has_keys && !profile->token_file));
+    const bool reads_variables = !ignores_variables && !has_keys && !profile->token_file;
     const char *token_file =
         identity_setting(reads_variables, "AWS_WEB_IDENTITY_TOKEN_FILE", profile->token_file);
-    const bool needs_sign_in = config->follows_botocore || (!has_keys && !profile->process);
+    const bool needs_sign_in = !has_keys && !profile->process;
 
     if (profile->unexpanded_path)
         return FAIL(SDB_INVALID, "%.200s does not exist; $NAME and ~USER are not supported in the "
                                  "path of an AWS file", profile->unexpanded_path);
-    if (profile->has_stray_key && (config->follows_botocore || (!has_keys && !profile->process)))
+    if (profile->has_stray_key && needs_sign_in)
         return FAIL(SDB_INVALID, "an AWS file has keys before its first section; add a line such "
                                  "as [default] above them");
-    if (profile->lacks_home && config->follows_botocore) /* botocore asks the user database */
-        return FAIL(SDB_INVALID, "HOME is not set, so the AWS files cannot be found; set it, or "
-                                 "both AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE");
     if (profile->role_arn && !profile->token_file) return refuse_source("role_arn");
     if (token_file)
         return use_web_identity(

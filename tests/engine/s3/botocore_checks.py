@@ -93,7 +93,7 @@ SOURCES = {
     'default profile': dict(AWS_DEFAULT_PROFILE='my team'),
 }
 UNSUPPORTED = {'role', 'sso', 'login', 'ec2 tools', 'boto'}
-# Without SDB_S3_CREDENTIAL_ORDER=botocore, the first of each pair wins.
+# Unlike in botocore, the first of each pair wins.
 EXCEPTIONS = [('profile', 'default profile'), ('shared keys', 'sso'), ('process', 'sso'),
               ('process', 'login'), *((name, 'web variables') for name in (
                   'web profile', 'shared keys', 'config keys', 'profile', 'default profile'))]
@@ -111,14 +111,13 @@ def configure(*sources: dict) -> dict:
 
 def compare(names: tuple) -> None:
     env = configure(*(SOURCES[name] for name in names))
-    theirs, usual = their_identity(env), our_identity(env)
-    ours = our_identity({**env, 'SDB_S3_CREDENTIAL_ORDER': 'botocore'})
-    if ours != theirs:
-        assert names[0] in UNSUPPORTED and 'not supported' in ours, (names, ours, theirs)
+    ours, theirs = our_identity(env), their_identity(env)
     for winner, loser in EXCEPTIONS:
         if {winner, loser} == set(names):
-            ours = their_identity(configure(SOURCES[winner]))
-    assert usual == ours, (names, usual, ours)
+            assert ours == their_identity(configure(SOURCES[winner])), (names, ours)
+            return
+    if ours != theirs:
+        assert names[0] in UNSUPPORTED and 'not supported' in ours, (names, ours, theirs)
 
 
 def identities() -> None:
@@ -133,26 +132,14 @@ def identities() -> None:
         compare(names)
     for source in (dict(shared='[DEFAULT]\n' + pair('inherited')),
                    dict(config=pair('config'), shared='aws_session_token = stray\n'),
-                   dict(config="[profile a\\ 'b c']\n" + pair('quoted'), AWS_PROFILE='a b c'),
-                   dict(config=pair('hidden') + '[profile default]\n',
-                        SDB_S3_CREDENTIAL_ORDER='botocore')):
+                   dict(config="[profile a\\ 'b c']\n" + pair('quoted'), AWS_PROFILE='a b c')):
         env = configure(source)
         assert our_identity(env) == their_identity(env), source
     for source, message in ((SOURCES['login'], 'login_session'),
                             (dict(shared=pair('')), 'AWS_ACCESS_KEY_ID is missing'),
                             (dict(AWS_CONFIG_FILE='$HOME/.aws/config'), '$NAME'),
-                            (dict(HOME='', SDB_S3_CREDENTIAL_ORDER='botocore'), 'HOME is not set'),
-                            (dict(SDB_S3_CREDENTIAL_ORDER='aws'), 'sdb or botocore')):
+                            (dict(SDB_S3_CREDENTIAL_ORDER='botocore'), 'changelog')):
         has(our_identity(configure(source)), 'INVALID', message)
-    strict = dict(SDB_S3_CREDENTIAL_ORDER='botocore')
-    for source, message in ((dict(AWS_PROFILE=''), 'is empty'),
-                            (dict(shared=pair('a') + pair('b')), 'second key ID'),
-                            (dict(shared='aws_access_key_id = a', config=pair('b')), 'is missing'),
-                            (dict(config='s3 =\n  signature_version = s3'), 's3v4'),
-                            (dict(config='s3 =\n  use_accelerate_endpoint = true'), 'accelerate')):
-        has(our_identity(configure(source, strict)), 'INVALID', message)
-    env = configure(dict(shared='[ default ]\n' + pair('spaced')), strict)
-    assert our_identity(env) == their_identity(env)
     write('.aws/credentials', pair('stray'))
     has(our_identity(BASE), 'INVALID', 'before its first section')
 

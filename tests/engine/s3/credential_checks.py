@@ -230,7 +230,8 @@ def setups() -> None:
         (dict(shared='[default]\naws_access_key_id='), 'is missing'),
         (dict(shared=usual, AWS_CONFIG_FILE='$HOME/none'), '$NAME'),
         (dict(shared=usual, AWS_USE_FIPS_ENDPOINT='yes'), 'true or false'),
-        (dict(shared=usual, SDB_S3_CREDENTIAL_ORDER='botocore'), '<usual None>'),
+        (dict(shared=usual, SDB_S3_CREDENTIAL_ORDER='sdb'), '<usual None>'),
+        (dict(shared=usual, SDB_S3_CREDENTIAL_ORDER='botocore'), 'changelog'),
     ):
         for path, name in ('.aws/credentials', 'shared'), ('.aws/config', 'config'), ('boto',) * 2:
             write(path, setup.get(name, ''))

@@ -81,7 +81,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct arena arena = {.allocator = &sdb__mem_default};
     char *text = calloc(size + 1, 1), *key;
-    struct s3_profile profile = {.follows_botocore = size % 2};
+    struct s3_profile profile = {0};
 
     if (size) memcpy(text, data, size);
     parse_xml(data, size);
