@@ -6,7 +6,7 @@
 #include "tools/common/args.h"
 
 #define UPGRADE_DETAILS                                                                            \
-    "A file of an earlier release works without this, and reading it changes no format.\n"         \
+    "Without this, the first SQL statement of a writer migrates the file of an earlier release.\n" \
     "The command rewrites old TIMESTAMP and NOCASE keys, and recomputes the indexes and\n"         \
     "generated columns whose results have changed. It lists each such table. Earlier releases\n"   \
     "may then refuse the file. If rows have keys that are now equal, it keeps them, migrates\n"    \

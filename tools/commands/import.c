@@ -453,7 +453,7 @@ static sdb_status need_features(struct import *job, const struct row *row)
     job->has_features = dump->has_features;
     if (!dump->has_features)
         TRY(sdb__schema_record_features(job->db, name, row->key, row->value, &features));
-    if (job->bulk || job->sink) return sdb__db_need_features(job->db, features);
+    if (job->bulk || job->sink) return sdb__db_need_feature(job->db, features);
     if (!job->txn) TRY(sdb_txn_begin(job->db, SDB_TXN_BATCH, &job->txn));
     return sdb__txn_need_feature(job->txn, features);
 }

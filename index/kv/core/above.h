@@ -27,14 +27,13 @@ uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after);
  * From now on only those who know `feature` (engine/pager/superblock.h) open the file: for what
  * the log does not show to be new. The first time that takes a checkpoint. It fails, and changes
  * nothing, while a member or a replica has not confirmed the feature (format_level.h).
+ * `feature` may have any number of bits; the owner checks all before it stores one.
  * The writes of a transaction use txn_features.h instead, which waits for the commit.
  */
 SDB_MUST_USE sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature);
-/* The same for any number of features. The owner checks all before it stores one. */
-SDB_MUST_USE sdb_status sdb__db_need_features(sdb_db *db, uint32_t features);
 /*
  * False while that would fail. On a follower, it is also false for a new feature that the leader
- * has not used yet. In a guest, it asks the owner.
+ * has not used yet. In a guest, it asks the owner, and is false without an answer.
  */
 bool sdb__db_may_use_feature(sdb_db *db, uint32_t feature);
 

@@ -112,15 +112,11 @@ sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
 {
     sdb_replication *r = db_is_guest(db) ? NULL : atomic_load(&db->replication);
 
+    if (!feature) return SDB_OK;
     TRY(check_feature(db, r, feature, true));
     if (!r || r->role == SDB_ROLE_PRIMARY) return sdb__db_mark_feature(db, feature);
     feature &= ~(uint32_t)REPLICATED_FEATURES; /* which no entry states */
     return feature ? sdb__db_mark_feature(db, feature) : SDB_OK;
-}
-
-sdb_status sdb__db_need_features(sdb_db *db, uint32_t features)
-{
-    return features ? sdb__db_need_feature(db, features) : SDB_OK;
 }
 
 /* ---- compressed values -------------------------------------------------------------------- */

@@ -20,28 +20,13 @@ static uint32_t stored_features(sdb_db *db)
                                          : superblock.features;
 }
 
-/* Unlike sdb__db_may_use_feature, it is false if the owner of a shared file cannot answer. */
-static bool will_be_granted(sdb_db *db, uint32_t feature)
-{
-    uint64_t is_refused = 1;
-
-    if (!db_reads_as_guest(db)) return sdb__db_may_use_feature(db, feature);
-    sdb__status_aside_begin();
-    const sdb_status status = GUEST_ADMIN(db, ADMIN_NEED_FEATURE,
-                                          .a = ADMIN_FEATURE_QUERY | feature,
-                                          .result = &is_refused);
-
-    sdb__status_aside_end();
-    return status == SDB_OK && !is_refused;
-}
-
 /* False if the request can be neither dropped nor put off. */
 static bool defer_feature(sdb_txn *txn, uint32_t feature)
 {
     if (!(feature & ~(txn->stored_features | txn->writes.features))) return true;
     txn->stored_features = stored_features(txn->db);
     if (!(feature & ~txn->stored_features)) return true;
-    if (!will_be_granted(txn->db, feature)) return false;
+    if (!sdb__db_may_use_feature(txn->db, feature)) return false;
     txn->writes.features |= feature;
     return true;
 }
@@ -49,14 +34,14 @@ static bool defer_feature(sdb_txn *txn, uint32_t feature)
 sdb_status sdb__txn_need_feature(sdb_txn *txn, uint32_t feature)
 {
     /* The second call names the reader that lacks the feature. */
-    return defer_feature(txn, feature) ? SDB_OK : sdb__db_need_features(txn->db, feature);
+    return defer_feature(txn, feature) ? SDB_OK : sdb__db_need_feature(txn->db, feature);
 }
 
 sdb_status sdb__txn_store_features(sdb_txn *txn)
 {
     const uint32_t features = txn->writes.features;
     sdb_db *db = txn->db;
-    const sdb_status status = sdb__db_need_features(db, features);
+    const sdb_status status = sdb__db_need_feature(db, features);
 
     if (status == SDB_INVALID) return sdb__status_add(SDB_CONFLICT, "not committed");
     TRY(status);

@@ -280,14 +280,14 @@ bool sdb__db_may_use_feature(sdb_db *db, uint32_t feature)
     uint64_t is_refused = 0;
 
     sdb__status_aside_begin();
-    /* If the owner cannot answer, sdb__db_need_feature decides. */
-    if (db_reads_as_guest(db))
-        (void)!GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = ADMIN_FEATURE_QUERY | feature,
-                           .result = &is_refused);
-    else
-        is_refused = sdb__db_check_feature(db, feature, false) != SDB_OK;
+    const sdb_status status =
+        db_reads_as_guest(db) ? GUEST_ADMIN(db, ADMIN_NEED_FEATURE,
+                                            .a = ADMIN_FEATURE_QUERY | feature,
+                                            .result = &is_refused)
+                              : sdb__db_check_feature(db, feature, false);
+
     sdb__status_aside_end();
-    return !is_refused;
+    return status == SDB_OK && !is_refused;
 }
 
 sdb_status sdb__db_mark_feature(sdb_db *db, uint32_t features)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * test_forgotten.c: on request, a large transaction forgets the keys that it has created and
+ * test_forgotten.c: a large transaction forgets the keys that it has created and
  * deleted, and no others. A queue in it costs the same at any length.
  */
 #include <sdb/prepared.h>

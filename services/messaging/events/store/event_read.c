@@ -83,7 +83,7 @@ static sdb_status check_query(const sdb_event_query *query)
     return query->stream ? sdb__events_check_name("a stream name", query->stream) : SDB_OK;
 }
 
-/* A program that was built for 0.2.0 passes a query without `type`. */
+/* As in other public structs, `size` tells which fields the caller has. */
 static sdb_status copy_query(const sdb_event_query *query, sdb_event_query *out)
 {
     *out = (sdb_event_query){0};
