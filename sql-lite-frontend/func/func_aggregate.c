@@ -261,7 +261,7 @@ static sdb_status finish_joined(FINISH)
     }
 #define EXTREME(word, step, sign)                                                                  \
     {.name = (word), 1, 1, PURE, NULL, (step), finish_best, sizeof(struct best),                   \
-     .row_order = ROW_ORDER_BREAKS_TIES, .extreme = (sign)}
+     .extreme = (sign)}
 #define JOINED(word, args_min)                                                                     \
     {.name = (word), (args_min), 2, PURE, NULL, step_joined, finish_joined, sizeof(struct joined), \
      .text_args = 2}

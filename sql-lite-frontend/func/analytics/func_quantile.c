@@ -218,8 +218,7 @@ static void bind_quantile_cont(struct parse *p, struct expr *x)
 }
 
 #define DISCRETE_QUANTILE(word)                                                                    \
-    {PURE_AGGREGATE(word, 2, step_quantile, finish_discrete, struct quantile, RETURNS_FIRST),      \
-     .row_order = ROW_ORDER_IGNORED}
+    {PURE_AGGREGATE(word, 2, step_quantile, finish_discrete, struct quantile, RETURNS_FIRST)}
 
 const struct function sdb__functions_quantile[] = {
     DISCRETE_QUANTILE("quantile"),

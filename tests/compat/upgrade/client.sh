@@ -6,6 +6,6 @@
 
 case ${SDB_PREVIOUS_VERSION:?the version of SDB_PREVIOUS} in
 0.[1-5].*) skip "only the latest release runs beside this build" ;;
-*) python_check "sdb import URL stores the rows" tests/compat/upgrade/client.py ;;
+*) python_check "sdb import URL stores the rows" tests/compat/upgrade/client.py import ;;
 esac
 done_testing
