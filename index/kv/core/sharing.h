@@ -91,6 +91,11 @@ static inline bool db_begin_read(sdb_db *db)
 /* The part of that which never waits, for a handle that has a host and is not lazy. */
 bool sdb__share_count_mapped_read(sdb_db *db);
 void sdb__share_end_read(sdb_db *db);
+/*
+ * SDB_INVALID while an owner has a guest of the previous release, which lacks the feature. With
+ * `will_use`, the owner admits no such guest afterwards.
+ */
+SDB_MUST_USE sdb_status sdb__share_check_feature(sdb_db *db, uint32_t feature, bool will_use);
 
 /* ---- reading the file beside an owner ----------------------------------------------------- */
 

@@ -84,6 +84,7 @@ static sdb_status check_feature(sdb_db *db, sdb_replication *r, uint32_t feature
     const unsigned level = sdb__format_level_of(feature);
     struct format_limit version;
 
+    TRY(sdb__share_check_feature(db, feature, will_use));
     if (!r || !(feature & REPLICATED_FEATURES & ~atomic_load(&db->needed_features))) return SDB_OK;
     /* The write would fail, but the feature would stay, and be stated after a promotion. */
     if (db_is_follower(db)) return sdb__replication_refuse(db);

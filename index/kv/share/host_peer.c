@@ -14,6 +14,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/format_level.h"
 #include "index/kv/share/key_proof.h"
 #include "index/kv/share/share_host.h"
 
@@ -235,10 +236,43 @@ static void join_peer(struct peer *peer)
     sdb__mem_free(&sdb__mem_default, peer);
 }
 
+static bool is_new_format(uint32_t features)
+{
+    return sdb__format_level_of(features) > FORMAT_LEVEL_OLDEST;
+}
+
+static bool file_has_new_format(sdb_db *db)
+{
+    struct superblock superblock;
+
+    sdb__pager_pin(db->pager, &superblock);
+    sdb__pager_unpin(db->pager);
+    return is_new_format(superblock.features);
+}
+
+sdb_status sdb__share_check_feature(sdb_db *db, uint32_t feature, bool will_use)
+{
+    struct host *host = db->host;
+    bool has_old_guest = false;
+
+    if (!host || !is_new_format(feature)) return SDB_OK;
+    (void)pthread_mutex_lock(&host->mutex);
+    for (const struct peer *peer = host->peers; peer; peer = peer->next)
+        has_old_guest |= !peer->has_ended && peer->hello.version != PROTOCOL_VERSION;
+    host->has_new_format |= will_use && !has_old_guest;
+    (void)pthread_mutex_unlock(&host->mutex);
+    return has_old_guest ? FAIL(SDB_INVALID, "this needs a new storage format, but a process of the "
+                                "previous release shares %s: end it, and try again", db->path)
+                         : SDB_OK;
+}
+
+/* A guest does not check the file's features. */
 enum welcome_code sdb__host_admit(struct host *host, struct peer *peer)
 {
     enum welcome_code code = WELCOME_OK;
+    const bool is_old = peer->hello.version != PROTOCOL_VERSION;
 
+    if (is_old && file_has_new_format(host->db)) return WELCOME_VERSION;
     peer->host = host;
     peer->caller = (struct caller){has_gone, confirm};
     (void)pthread_mutex_lock(&host->mutex);
@@ -252,6 +286,8 @@ enum welcome_code sdb__host_admit(struct host *host, struct peer *peer)
     }
     if (atomic_load(&host->state) == HOST_CLOSED) {
         code = WELCOME_AGAIN;
+    } else if (is_old && host->has_new_format) {
+        code = WELCOME_VERSION;
     } else if (host->peer_count >= PEERS_MAX || !sdb__thread_start(&peer->thread, run_peer, peer)) {
         code = WELCOME_EXHAUSTED;
     } else {

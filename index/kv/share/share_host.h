@@ -146,6 +146,7 @@ struct host {
     struct session local; /* stands for the owner's own handle */
     struct peer *peers;
     unsigned peer_count;
+    bool has_new_format;  /* it has allowed a feature that the previous release lacks */
     unsigned running;     /* requests */
     unsigned fences;
     uint64_t fence_ended;     /* the newest commit when a fence last ended */
