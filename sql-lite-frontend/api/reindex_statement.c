@@ -55,7 +55,7 @@ sdb_status sdb__reindex_run(struct sdb_sql *sql, const struct statement *s)
     sdb_status status = SDB_OK;
 
     if (sql->running > 1) return SDB_OK; /* the calling statement has planned with the old state */
-    TRY(sdb__step_note(&outcome, sdb__migrate_all(sql)));
+    TRY(sdb__step_note(&outcome, sdb__migrate_for_reindex(sql, s)));
     TRY(sdb__session_look(sql));
     struct schema *schema = sql->schema;
 

@@ -115,7 +115,7 @@ static sdb_status follow_adoption(struct sdb_stmt *s, sdb_status planned)
     bool has_adopted;
 
     if (planned != SDB_OK && planned != SDB_INVALID) return planned;
-    TRY(sdb__adopt_for(s, s->run.txns, &has_adopted));
+    TRY(sdb__adopt_for(s, s->run.txns, planned == SDB_OK, &has_adopted));
     if (!has_adopted && planned == SDB_OK) return SDB_OK;
     return s->language || planned != SDB_OK ? follow_schema(s) : reoptimize(s);
 }

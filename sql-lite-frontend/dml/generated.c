@@ -228,9 +228,11 @@ sdb_status sdb__writer_regenerate(struct writer *w, bool *out_changed)
 
         if (g->is_kept) continue;
         run->now_ms = 0;
+        run->sql->has_read_zone = false;
         const sdb_status status = sdb__code_value(g->code, &w->eval, &value);
 
-        g->is_kept = run->now_ms; /* a constant is evaluated only once */
+        /* A constant is evaluated only once. */
+        g->is_kept = run->now_ms || run->sql->has_read_zone;
         if (g->is_kept || status_is_failed_value(status)) continue;
         TRY(status);
         fresh = *value;

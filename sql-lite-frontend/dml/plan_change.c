@@ -255,7 +255,7 @@ struct op *sdb__change_sort_by_key(struct planner *planner, const struct changer
     orders[0].column = c->target_count + table->column_count;
     for (unsigned i = 0; table->without_rowid && i < count; i++)
         orders[i] = (struct order){.column = c->target_count + (unsigned)table->key[i].column,
-                                   .collation = table->key[i].own_collation
+                                   .collation = table->key[i].own_collation || table->key[i].is_exact
                                                     ? ORDERED_BYTES : table->key[i].collation,
                                    .descending = table->key[i].descending};
     return sdb__op_sort(planner, c->rows, orders, count, 0, c->rows->width);

@@ -137,6 +137,18 @@ static uint8_t delete_action(const struct actions *actions)
                                                                   : actions->on_delete;
 }
 
+/* SDB_OK: another parent has the key, as the data of an earlier release may. SDB_END: none has. */
+static sdb_status find_equal_parent(struct references *r, const struct value *key)
+{
+    const struct table *parent = r->link.parent;
+    bool may_have_one = parent->has_exact_key;
+
+    for (const struct index *i = parent->indexes; i; i = i->next)
+        may_have_one |= i->state == INDEX_DUPLICATES;
+    return may_have_one ? sdb__link_find_parent(r->run->sql, &r->link, &r->find_parent, key)
+                        : SDB_END;
+}
+
 /*
  * A parent has gone (changed NULL), or has another key: are there children? Their default may be
  * the very key that has gone.
@@ -150,8 +162,9 @@ static sdb_status note_parent(struct references *r, const struct value *key,
                                ? ACTION_NONE
                                : changed ? ref->actions.on_update : delete_action(&ref->actions);
     bool is_complete = false;
-    sdb_status status;
+    sdb_status status = find_equal_parent(r, key);
 
+    if (status != SDB_END) return status;
     if (action > ACTION_RESTRICT) TRY(run_action(r, key, changed, &is_complete));
     if (action == ACTION_SET_DEFAULT) return sdb__pending_add(sql, &r->pending, key);
     status = is_complete ? SDB_END : sdb__children_find(sql, &r->find, key);

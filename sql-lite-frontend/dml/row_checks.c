@@ -46,7 +46,7 @@ sdb_status sdb__writer_check_types_early(struct writer *w)
 static bool has_forbidden_null(const struct writer *w, unsigned column)
 {
     return w->row[column].type == VALUE_NULL && w->table->columns[column].not_null &&
-           (int)column != w->table->rowid;
+           (int)column != w->table->rowid && !sdb__dump_excuses_null(w, column);
 }
 
 /* SDB_OK: the NULL is replaced by the default. SDB_END: the row is ignored. */

@@ -121,7 +121,7 @@ sdb_status sdb__writer_delete_chunks(struct writer *w, sdb_slice key)
     return row.chunks ? sdb__row_delete_chunks(&row, &w->eval.texts) : SDB_OK;
 }
 
-/* An empty chunk keyspace is left alone: it can be dropped under a writer (early_chunks.h). */
+/* An empty chunk keyspace is left alone: a process of 0.6.0 can drop it under a writer. */
 sdb_status sdb__writer_delete_all_chunks(struct writer *w)
 {
     sdb_keyspace *chunks = sdb__writer_chunks(w);

@@ -21,12 +21,3 @@ sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt)
                         "function while the calling statement writes");
     return SDB_OK;
 }
-
-bool sdb__is_called_by_writer(const struct sdb_sql *sql)
-{
-    unsigned writers = 0;
-
-    for (const struct sdb_stmt *s = sql->stmts; s; s = s->next)
-        writers += s->steps && !sdb__session_calls.reads_only(s);
-    return writers > 1 + (unsigned)sql->depth; /* such as the actions of foreign keys */
-}

@@ -121,9 +121,6 @@ SDB_MUST_USE sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt);
  */
 SDB_MUST_USE sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table);
 
-/* Whether the writing statement runs in a callback of another that is not just a query. */
-bool sdb__is_called_by_writer(const struct sdb_sql *sql);
-
 /* The connection ends: so do its functions (func_own.c). */
 void sdb__functions_free(struct sdb_sql *sql);
 

@@ -19,6 +19,7 @@
 #include "engine/text/calendar.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/parse/token.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 #define ARGS                                                                                       \
     const struct call *call, const struct value *const *args, unsigned count, struct value *out
@@ -40,7 +41,7 @@ struct moment {
     int past;   /* days that its date was behind the end of its month: 'floor' takes them back */
     /* 31 April and 24:00 stay as they were written until a modifier moves the moment. */
     struct parts written;
-    bool has_written_date, has_written_clock;
+    bool has_written_date, has_written_clock, has_read_zone;
     enum { ZONE_UNKNOWN, ZONE_UTC, ZONE_LOCAL } zone; /* 'utc' and 'localtime' convert only once */
 };
 
@@ -411,10 +412,12 @@ static bool modify(struct moment *m, const char *text, bool first)
     } else if (strcmp(text, "localtime") == 0) {
         if (m->zone != ZONE_LOCAL) move_to(m, m->ms + local_offset_ms(m->ms));
         m->zone = ZONE_LOCAL;
+        m->has_read_zone = true;
     } else if (strcmp(text, "utc") == 0) {
         if (m->zone == ZONE_UTC) return true;
         move_to(m, local_to_utc_ms(m->ms));
         m->zone = ZONE_UTC;
+        m->has_read_zone = true;
         m->past = 0;
     } else if (strncmp(text, "start of ", 9) == 0) {
         return start_of(m, text + 9);
@@ -449,6 +452,8 @@ static sdb_status moment_of(const struct call *call, const struct value *const *
         for (char *at = text; *at; at++) *at = (char)ascii_to_lower(*at);
         if (!modify(&m, text, i == 1) || !is_in_range(m.ms)) return SDB_OK;
     }
+    if (m.has_read_zone && call->run->sql && call->run->sql->is_migrating)
+        call->run->sql->has_read_zone = true;
     if (count == 1 && m.written.day > 28) m.has_written_date = false; /* as in SQLite */
     if (is_in_range(m.ms)) *out = m;
     return SDB_OK;

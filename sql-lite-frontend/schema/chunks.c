@@ -97,7 +97,7 @@ static sdb_status put_chunk(const struct chunked_row *row, uint16_t slot, uint32
     const sdb_status status =
         sdb_put(row->txn, row->chunks, chunk_key_make(row, slot, number, &key), chunk);
 
-    /* An empty chunk keyspace can be dropped under a writer (early_chunks.h). */
+    /* A process of 0.6.0 that shares the file can drop an empty chunk keyspace. */
     return status == SDB_NOTFOUND ? sdb__status_add(SDB_CONFLICT, "retry this transaction")
                                   : status;
 }

@@ -171,6 +171,7 @@ struct sdb_sql {
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */
     int depth;                 /* of statements that run within others */
     int no_triggers;           /* > 0: what is planned runs none */
+    bool has_read_zone;        /* while it is migrating, a function has used the time zone */
     bool is_migrating;         /* outdated data is compared or rebuilt (legacy/api/migrate.h) */
     bool has_outlived_sight;   /* a commit has ended a schema that `has_one_sight` */
     bool is_converting;        /* user-defined collations are only placeholders (files/convert) */

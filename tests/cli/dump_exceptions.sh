@@ -42,6 +42,8 @@ check "a difference of times" "fails a CHECK" "CREATE TABLE t(a TIMESTAMP, b TIM
 check "a new modifier" "fails a CHECK" "CREATE TABLE t(a, CHECK (a = $last)); $days"
 check "a CHECK of its result" "fails a CHECK" \
     "CREATE TABLE t(a, g AS ($last), CHECK (a = g)); $days"
+check "a result that is NULL" "is NULL" \
+    "CREATE TABLE t(a, g NOT NULL AS (nullif(a, $last))); INSERT INTO t VALUES('2024-01-31')"
 check "an index of it" "two rows are equal" \
     "CREATE TABLE t(a); $days; CREATE UNIQUE INDEX i ON t($last)"
 check "a key of its result" "two rows are equal" "CREATE TABLE t(a, g AS ($last) UNIQUE); $days"

@@ -9,10 +9,10 @@
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 /* In the open transaction, lowers the version of each current entry of the main database. */
-static inline sdb_status outdate_entries(sdb_sql *sql)
+static inline sdb_status outdate_entries(sdb_sql *session)
 {
-    TRY(sdb__session_look(sql));
-    const struct made_list *list = &sql->schema->made[DATABASE_MAIN];
+    TRY(sdb__session_look(session));
+    const struct made_list *list = &session->schema->made[DATABASE_MAIN];
 
     for (size_t i = 0; i < list->count; i++) {
         struct made made = list->items[i];
@@ -20,7 +20,7 @@ static inline sdb_status outdate_entries(sdb_sql *sql)
         if (made.state == DROPPED || made.semantics != SQL_SEMANTICS_VERSION) continue;
         made.semantics--;
         made.has_old_results = true;
-        TRY(sdb__schema_write(sql->databases[DATABASE_MAIN].db, sdb_sql_txn(sql), &made));
+        TRY(sdb__schema_write(session->databases[DATABASE_MAIN].db, sdb_sql_txn(session), &made));
     }
     return SDB_OK;
 }

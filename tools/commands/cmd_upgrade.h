@@ -7,8 +7,8 @@
 
 #define UPGRADE_DETAILS                                                                            \
     "Without this, the first SQL statement of a writer migrates the file of an earlier release.\n" \
-    "The command rewrites old TIMESTAMP and NOCASE keys, and recomputes the indexes and\n"         \
-    "generated columns whose results have changed. It lists each such table. Earlier releases\n"   \
+    "The command rewrites old TIMESTAMP and NOCASE keys, and recomputes the indexes, views\n"      \
+    "and generated columns that may be outdated. It lists each such table. Earlier releases\n"     \
     "may then refuse the file. If rows have keys that are now equal, it keeps them, migrates\n"    \
     "the rest, and exits with status 1. On a server or a cluster, run REINDEX instead."
 

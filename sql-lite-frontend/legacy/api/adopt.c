@@ -20,25 +20,22 @@ struct adoption {
 };
 
 /* Sets *out_is_equal for the status of a comparison, and returns any other failure. */
-static sdb_status judge_comparison(struct adoption *a, sdb_status status, bool *out_is_equal)
+static sdb_status judge_comparison(struct adoption *a, const struct table *table,
+                                   sdb_status status, bool *out_is_equal)
 {
     *out_is_equal = status == SDB_OK;
-    a->has_adopted |= *out_is_equal;
+    if (*out_is_equal) {
+        a->has_adopted = true;
+        a->schema->sights[table->database] = sdb__txn_base(table_txn(a->run, table));
+        a->schema->has_one_sight[table->database] = true;
+    }
     return status == SDB_CORRUPT || status == SDB_INVALID || status == SDB_LIMIT ? SDB_OK : status;
 }
 
+/* A writer would add keys of today's form, which an earlier release does not find. */
 static bool may_adopt_keys(const struct adoption *a, const struct table *table)
 {
-    const struct sdb_sql *sql = a->run->sql;
-
-    return sql->databases[table->database].is_readonly && !sql->has_outlived_sight &&
-           sdb__txn_base(table_txn(a->run, table));
-}
-
-static void bind_to_snapshot(const struct adoption *a, const struct table *table)
-{
-    a->schema->sights[table->database] = sdb__txn_base(table_txn(a->run, table));
-    a->schema->has_one_sight[table->database] = true;
+    return a->run->sql->databases[table->database].is_readonly;
 }
 
 static sdb_status adopt_index(struct adoption *a, struct index *index)
@@ -51,8 +48,7 @@ static sdb_status adopt_index(struct adoption *a, struct index *index)
         (table->is_stale && index_may_use_generated(index)) ||
         (made->is_time_unchecked && !may_adopt_keys(a, table)))
         return SDB_OK;
-    TRY(judge_comparison(a, sdb__stored_compare(a->run, table, index), &is_equal));
-    if (is_equal && made->is_time_unchecked) bind_to_snapshot(a, table);
+    TRY(judge_comparison(a, table, sdb__stored_compare(a->run, table, index), &is_equal));
     if (is_equal) index->state = INDEX_READY;
     return SDB_OK;
 }
@@ -63,12 +59,11 @@ static sdb_status adopt_table(struct adoption *a, struct table *table)
     bool is_equal;
 
     if (table->has_exact_key && !made->has_equal_keys && may_adopt_keys(a, table)) {
-        TRY(judge_comparison(a, sdb__keys_compare(a->run, table), &is_equal));
-        if (is_equal) bind_to_snapshot(a, table);
+        TRY(judge_comparison(a, table, sdb__keys_compare(a->run, table), &is_equal));
         if (is_equal) TRY(sdb__key_set_exact(&a->schema->parsed->arena, table, false, false));
     }
     if (table->is_stale && made->semantics != SEMANTICS_INVALID) {
-        TRY(judge_comparison(a, sdb__stored_compare(a->run, table, NULL), &is_equal));
+        TRY(judge_comparison(a, table, sdb__stored_compare(a->run, table, NULL), &is_equal));
         table->is_stale = !is_equal;
     }
     for (struct index *i = table->indexes; i && !table->is_view; i = i->next)
@@ -96,7 +91,8 @@ static sdb_status adopt_tables(struct adoption *a, bool takes_all)
     return SDB_OK;
 }
 
-sdb_status sdb__adopt_for(const struct sdb_stmt *stmt, sdb_txn *const *txns, bool *out_has_adopted)
+sdb_status sdb__adopt_for(const struct sdb_stmt *stmt, sdb_txn *const *txns, bool has_plan,
+                          bool *out_has_adopted)
 {
     struct sdb_sql *sql = stmt->sql;
     struct adoption a = {.schema = sql->schema};
@@ -106,7 +102,8 @@ sdb_status sdb__adopt_for(const struct sdb_stmt *stmt, sdb_txn *const *txns, boo
     sdb_stmt *host;
 
     *out_has_adopted = false;
-    if (sql->depth || stmt->caller || sql->is_migrating || stmt->planner.retry.reads_pipe)
+    if (sql->depth || stmt->caller || sql->is_migrating || stmt->planner.retry.reads_pipe ||
+        (sql->has_outlived_sight && has_plan && !takes_all))
         return SDB_OK;
     if (takes_all) TRY(sdb__schema_parse(a.schema, NULL));
     for (table = a.schema->tables; table && !awaits_examination(table, takes_all);)
@@ -139,10 +136,10 @@ sdb_status sdb__adopt_after_failure(const struct sdb_stmt *stmt)
     bool has_adopted;
     sdb_status status;
 
-    if (session_is_open(sql)) return sdb__adopt_for(stmt, sql->txns, &has_adopted);
+    if (session_is_open(sql)) return sdb__adopt_for(stmt, sql->txns, false, &has_adopted);
     TRY(sdb__txns_begin(sql, SDB_TXN_READ, txns));
     status = sdb__session_schema(sql, txns);
-    if (status == SDB_OK) status = sdb__adopt_for(stmt, txns, &has_adopted);
+    if (status == SDB_OK) status = sdb__adopt_for(stmt, txns, false, &has_adopted);
     sdb__txns_abort(txns);
     return status;
 }

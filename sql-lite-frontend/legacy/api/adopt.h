@@ -7,8 +7,8 @@
  * the connection compares it once, when a statement first names its table, and *adopts* what is
  * equal: it becomes ready in the loaded schema. Nothing is written.
  *
- * An earlier release that shares the file may add an old key at any time. Keys are therefore
- * adopted only by a read-only connection, and only until it sees another commit.
+ * An earlier release that shares the file, or leads the cluster, may add an old result at any time.
+ * So an adoption ends with the next commit. A query that can do without it does not compare again.
  */
 #ifndef SDB_SQL_LEGACY_API_ADOPT_H
 #define SDB_SQL_LEGACY_API_ADOPT_H
@@ -20,7 +20,7 @@
  * are planned later. `txns` see the connection's schema. *out_has_adopted: all plans have expired.
  */
 SDB_MUST_USE sdb_status sdb__adopt_for(const struct sdb_stmt *stmt, sdb_txn *const *txns,
-                                       bool *out_has_adopted);
+                                       bool has_plan, bool *out_has_adopted);
 /*
  * Called after the first plan of a statement has failed, as one that needs a stale full-text index
  * does. It does the same, in a transaction of its own if none is open.

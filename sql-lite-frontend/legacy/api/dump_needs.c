@@ -50,6 +50,8 @@ static sdb_status check_constraints(struct run *run, const struct table *table)
     }
     for (const struct check *c = table->checks; c && !may_fail; c = c->next)
         may_fail = sdb__expr_may_have_changed(table, c->expr);
+    for (const struct column *c = table->columns; c < table->columns + table->column_count; c++)
+        may_fail |= c->not_null && sdb__expr_may_have_changed(table, c->generated);
     return may_fail ? sdb__ddl_pass_apart(run, run->sql->schema, STATEMENT_VERIFY, table) : SDB_OK;
 }
 

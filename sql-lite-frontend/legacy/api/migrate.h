@@ -20,6 +20,8 @@ static inline bool migration_is_due(const struct sdb_sql *sql)
 
 /* Migrates what it can, if `stmt` allows a write now. Fails only if that could not run either. */
 SDB_MUST_USE sdb_status sdb__migrate_before(const struct sdb_stmt *stmt);
+/* Like sdb__migrate_all, but returns only the failures of what the REINDEX statement names. */
+SDB_MUST_USE sdb_status sdb__migrate_for_reindex(struct sdb_sql *sql, const struct statement *s);
 /* Lets the unique index or primary key with this entry hold equal rows, for a dump. */
 SDB_MUST_USE sdb_status sdb__migrate_allow_equal(struct sdb_sql *sql, int database, uint32_t id);
 

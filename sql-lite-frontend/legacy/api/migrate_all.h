@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* migrate_all.h: the explicit migration of all tables (migrate.c), for REINDEX and sdb upgrade. */
+/* migrate_all.h: the explicit migration of all tables (migrate.c), for sdb upgrade. */
 #ifndef SDB_SQL_LEGACY_API_MIGRATE_ALL_H
 #define SDB_SQL_LEGACY_API_MIGRATE_ALL_H
 

@@ -7,6 +7,8 @@
 
 /*
  * Compares an index, or else the generated columns of a table or the rows of a view, in one scan.
+ * The file records neither PRAGMA case_sensitive_like, nor the time zone, nor a program's own lower
+ * and upper, so a difference that they can explain does not count. The schema must be whole.
  * SDB_CORRUPT: they differ. SDB_INVALID: the connection cannot compute them.
  */
 SDB_MUST_USE sdb_status sdb__stored_compare(struct run *run, const struct table *table,

@@ -201,6 +201,16 @@ bool sdb__dump_excuses_check(const struct writer *w, const struct check *check)
     return true;
 }
 
+bool sdb__dump_excuses_null(const struct writer *w, unsigned column)
+{
+    const struct column *c = &w->table->columns[column];
+
+    if (!dump_has_row_of(w) || !is_excused(w->eval.run->sql, w->table, c->generated)) return false;
+    sdb__dump_warn(w->eval.run->sql, w->table->name, "a generated column that an earlier release "
+                   "may have computed differently is NULL; PRAGMA integrity_check reports it");
+    return true;
+}
+
 sdb_status sdb__dump_admit_key(struct writer *w, const struct index *index, bool *collides)
 {
     struct sdb_sql *sql = w->eval.run->sql;

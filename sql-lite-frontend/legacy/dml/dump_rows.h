@@ -41,6 +41,8 @@ bool sdb__expr_may_have_changed(const struct table *table, const struct expr *x)
 bool sdb__dump_key_may_have_changed(const struct sdb_sql *sql, const struct index *index);
 /* Whether the row may fail this CHECK. If so, it warns. */
 bool sdb__dump_excuses_check(const struct writer *w, const struct check *check);
+/* The same for a NULL in a column that forbids it. */
+bool sdb__dump_excuses_null(const struct writer *w, unsigned column);
 /*
  * A row of a dump equals the row w->other_key in an index, or in its own key if that is NULL. If
  * the two may have been distinct, it clears *collides and warns. If the key must first take another

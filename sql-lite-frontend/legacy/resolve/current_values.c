@@ -34,12 +34,24 @@ static bool is_parent_key(const struct schema *schema, const struct table *table
     return false;
 }
 
+bool sdb__expr_only_changes_case(const struct table *table, const struct expr *x)
+{
+    if (x->kind != EXPR_CALL || x->list.count != 1 ||
+        (sdb__name_compare(x->name, "lower") != 0 && sdb__name_compare(x->name, "upper") != 0))
+        return false;
+    const struct expr *text = x->list.first->expr;
+    const int at = text->kind == EXPR_NAME ? sdb__table_column(table, text->name) : -1;
+
+    return at >= 0 && table->columns[at].affinity == AFFINITY_TEXT &&
+           !table->columns[at].generated && !strict_is_own(table->columns[at].strict);
+}
+
 bool sdb__column_keeps_values(const struct schema *schema, const struct table *table,
                               unsigned column)
 {
     struct expr *x = table->columns[column].generated;
 
-    return sdb__expr_has_outside_input(schema->sql, x) ||
+    return sdb__expr_has_outside_input(schema->sql, x) || sdb__expr_only_changes_case(table, x) ||
            !sdb__expr_walk(x, ignores_time_zone, NULL) || is_parent_key(schema, table, column);
 }
 

@@ -10,6 +10,11 @@
 #include "sql-lite-frontend/resolve/resolve.h"
 
 /*
+ * Whether an unresolved expression is lower or upper of a TEXT column. No release has changed those
+ * results, and programs replace the two functions to handle all of Unicode.
+ */
+bool sdb__expr_only_changes_case(const struct table *table, const struct expr *x);
+/*
  * Whether a generated column is never computed again. Its values may depend on the program, the
  * clock or the time zone, or be a parent key, whose children would then belong to another row.
  * The schema must be whole.

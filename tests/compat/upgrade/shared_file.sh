@@ -49,6 +49,19 @@ shares() { # OWNER GUEST DESCRIPTION
     expect_sum 11111
 }
 
+spares_open_transaction() {
+    start_owner "$old"
+    echo "CREATE INDEX i ON t(abs(a)); BEGIN IMMEDIATE; INSERT INTO t VALUES (10); SELECT 2;" >&3
+    read -r answer <&4
+    run "$sdb" t.sdb "SELECT sum(a) FROM t WHERE abs(a) > 0"
+    is "$status:$out" 0:1 "this build reads an outdated table beside a writer of $version"
+    echo "INSERT INTO t VALUES (100); COMMIT; SELECT sum(a) FROM t;" >&3
+    read -r answer <&4
+    is "$answer" 111 "which commits"
+    stop_owner
+    expect_sum 111
+}
+
 refuses() { # OWNER GUEST DESCRIPTION MESSAGE
     start_owner "$1"
     run "$2" t.sdb "INSERT INTO t VALUES (10)"
@@ -74,6 +87,7 @@ case $version in
 *)
     shares "$old" "$sdb" "beside $version, this build"
     shares "$sdb" "$old" "beside this build, $version"
+    spares_open_transaction
     ;;
 esac
 

@@ -28,6 +28,12 @@ succeeds()
     [ "$status" = 0 ] || echo "# $err"
 }
 
+# dumped_lines ARGUMENT...: a checksum of the dump. An outdated table may ask for exceptions.
+dumped_lines()
+{
+    "$sdb" "$@" .dump | grep -v '^PRAGMA loading_dump' | sort | cksum
+}
+
 "$old" old.sdb <"$top/tests/compat/schema.sql" >/dev/null
 run "$old" old.sdb "
     CREATE TABLE reading(at TIMESTAMP PRIMARY KEY, v REAL, active BOOLEAN) STRICT;
@@ -72,7 +78,7 @@ before=$(cksum ./*.sdb)
 expect_answers "without a migration" --readonly
 for file in $files; do
     succeeds --readonly "$file" "SELECT 1" .tables .schema "PRAGMA integrity_check"
-    "$sdb" --readonly "$file" .dump >"$file.sql"
+    dumped_lines --readonly "$file" >"$file.lines"
     succeeds check "$file"
     succeeds stat "$file"
     succeeds kinds "$file"
@@ -85,10 +91,12 @@ for file in $files; do
     succeeds "$file" "SELECT 1"
     run "$sdb" upgrade --dry-run --json "$file"
     is "$out" '{"upgraded":false,"tables":[]}' "the first statement migrates $file"
-    is "$("$sdb" "$file" .dump | sort | cksum)" "$(sort "$file.sql" | cksum)" "and keeps its rows"
+    is "$(dumped_lines "$file")" "$(cat "$file.lines")" "and keeps its rows"
+    run "$sdb" "$file" "PRAGMA integrity_check" # which can also free the blocks of old indexes
+    is "$out$err" ok "it is sound"
     before=$(cksum "$file")
-    run "$sdb" "$file" "PRAGMA integrity_check"
-    is "$out$err:$(cksum "$file")" "ok:$before" "it is sound, and is not written again"
+    succeeds "$file" "SELECT 1"
+    is "$(cksum "$file")" "$before" "and is not written again"
     still_opens "$file" "the migration"
 done
 expect_answers "after the migration"

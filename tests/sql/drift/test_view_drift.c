@@ -4,6 +4,7 @@
 #include "sql-lite-frontend/schema/connection.h"
 #include "tests/sql/drift/drift_fixture.h"
 #include "tests/sql/sql_memory.h"
+#include "tests/sql/outdate.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
@@ -130,6 +131,9 @@ START_TEST(an_old_view_stays_migrated_after_a_failed_write)
 {
     create_view(0);
     delete_recorded_inputs();
+    DO("BEGIN");
+    OK(outdate_entries(sql));
+    DO("COMMIT");
     drift_build = BUILD_BIT_ABOVE;
     BALKS("INSERT INTO a VALUES (30, 0, 0), (1, 0, 0)", "UNIQUE");
     require_view_as_query();

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <sdb/function.h>
 
+#include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
 #include "tests/lib/suite.h"
 #include "tests/sql/sql_memory.h"
 
@@ -229,21 +231,7 @@ START_TEST(nocase_compares_only_sizes_after_a_nul)
 }
 END_TEST
 
-START_TEST(nocase_keys_of_earlier_releases_are_found)
-{
-    const sdb_slice row = {"\x01\x11" "A\0B", 5}, key = {"\x40" "a\0\xff" "b\0\x01", 7};
-    sdb_keyspace *rows;
-
-    DO("CREATE TABLE u(s PRIMARY KEY COLLATE NOCASE) WITHOUT ROWID; BEGIN");
-    OK(sdb_keyspace_open(db, "sql/u/3", SDB_KEYSPACE_MUST_EXIST, &rows));
-    OK(sdb_put(sdb_sql_txn(sql), rows, key, row));
-    DO("COMMIT; INSERT OR IGNORE INTO u VALUES(char(97, 0, 98))");
-    GIVES("SELECT hex(s) FROM u WHERE s = char(97, 0, 98)", "410042");
-    GIVES("DELETE FROM u WHERE s > ''; SELECT count(*) FROM u", "0");
-}
-END_TEST
-
-/* Stores char(97, 0, last) in table u as release 0.2.0 did. */
+/* Stores char(97, 0, last) in table u as release 0.2.0 did, whose entries have no NOCASE mark. */
 static void put_legacy_row(uint8_t last, bool descends)
 {
     uint8_t row[] = {1, 0x11, 'a', 0, last}, key[] = {0x40, 'a', 0, 0xff, last, 0, 1};
@@ -251,12 +239,19 @@ static void put_legacy_row(uint8_t last, bool descends)
 
     for (size_t i = 0; descends && i < sizeof key; i++) key[i] = (uint8_t)~key[i];
     OK(sdb_keyspace_open(db, "sql/u/3", SDB_KEYSPACE_MUST_EXIST, &rows));
-    DO("BEGIN");
+    DO("BEGIN; SELECT 1 FROM u WHERE 0");
+    struct made made =
+        *sdb__lookup_entry(sql->schema, sdb__schema_table(sql->schema, DATABASE_MAIN, "u"), NULL);
+
+    made.is_nocase_unchecked = true;
+    OK(sdb__schema_write(db, sdb_sql_txn(sql), &made));
     OK(sdb_put(sdb_sql_txn(sql), rows, (sdb_slice){key, sizeof key}, (sdb_slice){row, sizeof row}));
     DO("COMMIT");
+    sdb_sql_close(sql);
+    OK(sdb_sql_open(db, NULL, &sql));
 }
 
-START_TEST(lookups_of_earlier_nocase_keys_agree_with_a_scan_or_fail)
+START_TEST(nocase_keys_of_earlier_releases_are_found)
 {
     DO(_i ? "CREATE TABLE u(s PRIMARY KEY DESC COLLATE NOCASE) WITHOUT ROWID"
           : "CREATE TABLE u(s PRIMARY KEY COLLATE NOCASE) WITHOUT ROWID");
@@ -266,9 +261,9 @@ START_TEST(lookups_of_earlier_nocase_keys_agree_with_a_scan_or_fail)
     GIVES("SELECT hex(s) FROM u WHERE s = char(65, 0, 1, 1)", "61006262");
     GIVES("SELECT hex(s) FROM u WHERE s >= char(98, 0, 122)", "620062");
     BALKS("INSERT INTO u VALUES(char(97, 0, 122))", "UNIQUE");
-    BALKS("SELECT * FROM u WHERE s > char(97, 0, 122)", "0.2.0 or earlier");
+    GIVES("SELECT hex(s) FROM u WHERE s > char(97, 0, 122) ORDER BY s", "61006262;620062");
     put_legacy_row('c', _i);
-    BALKS("SELECT * FROM u WHERE s = char(97, 0, 98)", "copy its rows into a new table");
+    GIVES("SELECT hex(s) FROM u WHERE s = char(97, 0, 98) ORDER BY 1", "610062;610063");
     DO("DELETE FROM u WHERE hex(s) = '610062';"
        "UPDATE u SET s = char(97, 0, 100) WHERE s = char(97, 0, 98)");
     GIVES("SELECT hex(s) FROM u WHERE s = char(97, 0, 98)", "610064");
@@ -311,8 +306,7 @@ int main(void)
     tcase_add_test(cases, a_large_transaction_keeps_its_lock_on_equal_keys);
     tcase_add_test(cases, foreign_keys_and_upserts_use_it);
     tcase_add_test(cases, nocase_compares_only_sizes_after_a_nul);
-    tcase_add_test(cases, nocase_keys_of_earlier_releases_are_found);
-    tcase_add_loop_test(cases, lookups_of_earlier_nocase_keys_agree_with_a_scan_or_fail, 0, 2);
+    tcase_add_loop_test(cases, nocase_keys_of_earlier_releases_are_found, 0, 2);
     tcase_add_test(cases, a_recursive_union_takes_the_collation_of_any_arm);
     tcase_add_test(cases, keys_need_a_known_collation);
     tcase_set_timeout(cases, 60);

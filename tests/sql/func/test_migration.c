@@ -573,6 +573,140 @@ START_TEST(a_migration_keeps_failed_values_and_those_of_the_program)
 }
 END_TEST
 
+START_TEST(results_of_case_sensitive_like_stay)
+{
+    open_empty();
+    DO("PRAGMA case_sensitive_like = ON; CREATE TABLE t(a TEXT, g AS (a LIKE 'A%') STORED);"
+       "CREATE UNIQUE INDEX i ON t(length(a)) WHERE a LIKE 'A%';"
+       "INSERT INTO t VALUES ('Ab'), ('ab')");
+    raise_version();
+    reopen(_i ? 0 : SDB_OPEN_READONLY);
+    GIVES("SELECT g FROM t", "1;0");
+    ck_assert_uint_eq(outdated_tables(), !_i);
+    GIVES("PRAGMA case_sensitive_like = ON; PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+static void set_zone(const char *zone)
+{
+    ck_assert_int_eq(setenv("TZ", zone, 1), 0);
+    tzset();
+}
+
+START_TEST(results_of_another_time_zone_stay)
+{
+    open_empty();
+    set_zone("JST-9");
+    DO("CREATE TABLE t(at TEXT, m TEXT, g AS (date(at, m)) STORED);"
+       "CREATE UNIQUE INDEX i ON t(date(at, 'localtime')); INSERT INTO t VALUES"
+       "('2024-01-01 20:00', 'localtime'), ('2024-01-01 10:00', 'localtime')");
+    raise_version();
+    set_zone("UTC0");
+    reopen(0);
+    GIVES("SELECT g FROM t", "2024-01-02;2024-01-01");
+    ck_assert_uint_eq(outdated_tables(), 0);
+    set_zone("JST-9");
+    GIVES("SELECT count(*) FROM t INDEXED BY i WHERE date(at, 'localtime') = '2024-01-02';"
+          "PRAGMA integrity_check", "1;ok");
+}
+END_TEST
+
+START_TEST(results_of_a_replaced_lower_stay)
+{
+    open_empty();
+    define_seven("lower");
+    DO("CREATE TABLE t(a TEXT, g AS (lower(a)) STORED); CREATE INDEX i ON t(lower(a));"
+       "INSERT INTO t VALUES ('A')");
+    raise_version();
+    reopen(0);
+    GIVES("SELECT g FROM t", "7");
+    ck_assert_uint_eq(outdated_tables(), 0);
+    define_seven("lower");
+    GIVES("SELECT a FROM t INDEXED BY i WHERE lower(a) = 7; PRAGMA integrity_check", "A;ok");
+}
+END_TEST
+
+START_TEST(a_missing_function_hinders_only_what_calls_it)
+{
+    open_empty();
+    define_one(give_one);
+    DO("CREATE TABLE t(x, g AS (one() + x) STORED); CREATE INDEX by_g ON t(g);"
+       "CREATE TABLE u(x); CREATE INDEX by_one ON u(one() + x); CREATE INDEX by_x ON u(x);"
+       "INSERT INTO t VALUES (1); INSERT INTO u VALUES (1)");
+    raise_version();
+    reopen(0);
+    ck_assert(strstr(sql_rows(sql, "EXPLAIN SELECT x FROM t WHERE g = 2"), "by_g"));
+    DO("REINDEX by_x");
+    BALKS("REINDEX u", "no such function: one");
+}
+END_TEST
+
+/* That commit could be one of an earlier release, with an old result. */
+START_TEST(an_adoption_ends_with_the_next_commit)
+{
+    sdb_keyspace *other;
+    sdb_txn *txn;
+
+    open_empty();
+    DO("CREATE TABLE t(x); CREATE INDEX by_sign ON t(sign(x)); INSERT INTO t VALUES (5)");
+    raise_version();
+    reopen(0);
+    DO("PRAGMA query_only = ON");
+    ck_assert(strstr(sql_rows(sql, "EXPLAIN SELECT x FROM t WHERE sign(x) = 1"), "by_sign"));
+    OK(sdb_keyspace_open(db, "other", 0, &other));
+    OK(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
+    OK(sdb_put(txn, other, (sdb_slice){"k", 1}, (sdb_slice){"v", 1}));
+    OK(sdb_txn_commit(txn));
+    ck_assert(!strstr(sql_rows(sql, "EXPLAIN SELECT x FROM t WHERE sign(x) = 1"), "by_sign"));
+    GIVES("SELECT x FROM t WHERE sign(x) = 1", "5");
+}
+END_TEST
+
+START_TEST(equal_entries_are_marked_together)
+{
+    open_empty();
+    for (int i = 0; i < 20; i++) {
+        char text[128];
+
+        (void)snprintf(text, sizeof text, "CREATE TABLE t%d(a, g AS (a + 1));"
+                       "CREATE INDEX i%d ON t%d(abs(a))", i, i, i);
+        DO(text);
+    }
+    raise_version();
+    reopen(0);
+    DO(MIGRATE);
+    ck_assert_uint_eq(outdated_tables(), 0);
+    ck_assert_uint_eq(sql->databases[DATABASE_MAIN].own_commits, 2);
+}
+END_TEST
+
+#define EQUAL_KEYS                                                                                 \
+    "BEGIN; PRAGMA loading_dump = ON;"                                                             \
+    "CREATE TABLE t(k TIMESTAMP PRIMARY KEY, v INT, n INT) STRICT, WITHOUT ROWID;"                 \
+    "INSERT INTO t VALUES ('2024-01-01 00:00:00.5', 1, 0);"                                        \
+    "INSERT INTO t VALUES ('2024-01-01 00:00:00.50', 2, 0); COMMIT;"
+
+START_TEST(update_from_changes_each_equal_key_once)
+{
+    open_empty();
+    DO(EQUAL_KEYS "CREATE TABLE b(k TIMESTAMP) STRICT;"
+       "INSERT INTO b SELECT '2024-01-01 00:00:00.5' FROM generate_series(1, 50)");
+    GIVES("UPDATE t SET n = n + 1 FROM b WHERE b.k = t.k; SELECT changes()", "2");
+}
+END_TEST
+
+START_TEST(children_stay_while_an_equal_parent_does)
+{
+    open_empty();
+    DO(EQUAL_KEYS "PRAGMA foreign_keys = ON;"
+       "CREATE TABLE c(k TIMESTAMP REFERENCES t ON DELETE CASCADE ON UPDATE CASCADE) STRICT;"
+       "INSERT INTO c VALUES ('2024-01-01 00:00:00.5')");
+    DO(_i ? "DELETE FROM t WHERE v = 2" : "UPDATE t SET k = '2025-01-01' WHERE v = 2");
+    GIVES("SELECT v FROM c JOIN t USING (k)", "1");
+    GIVES("DELETE FROM t WHERE v = 1; SELECT count(*) FROM c", "0");
+}
+END_TEST
+
 START_TEST(a_file_without_outdated_definitions_is_not_written)
 {
     open_empty();
@@ -614,6 +748,14 @@ int main(void)
     tcase_add_test(cases, raising_the_version_corrects_every_kind_of_stored_result);
     tcase_add_loop_test(cases, a_read_only_connection_searches_an_outdated_index_method, 0, 2);
     tcase_add_test(cases, a_migration_keeps_failed_values_and_those_of_the_program);
+    tcase_add_loop_test(cases, results_of_case_sensitive_like_stay, 0, 2);
+    tcase_add_test(cases, results_of_another_time_zone_stay);
+    tcase_add_test(cases, results_of_a_replaced_lower_stay);
+    tcase_add_test(cases, a_missing_function_hinders_only_what_calls_it);
+    tcase_add_test(cases, an_adoption_ends_with_the_next_commit);
+    tcase_add_test(cases, equal_entries_are_marked_together);
+    tcase_add_test(cases, update_from_changes_each_equal_key_once);
+    tcase_add_loop_test(cases, children_stay_while_an_equal_parent_does, 0, 2);
     tcase_add_test(cases, a_file_without_outdated_definitions_is_not_written);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
