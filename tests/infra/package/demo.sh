@@ -38,9 +38,7 @@ like "$status:$err" "1:*set TMPDIR*" "an unusable TMPDIR is reported"
 run "$sdb" demo --help
 like "$status:$out" "0:*sdb demo*DIR*" "it has --help"
 "$sdb" ./demo 'CREATE TABLE t(a); INSERT INTO t VALUES (7)'
-is "$("$sdb" demo 'SELECT a FROM t')" 7 "a database named demo still opens"
-for name in kinds recover; do
-    cp demo $name
-    is "$("$sdb" $name 'SELECT a FROM t')" 7 "a database named $name still opens"
-done
+is "$("$sdb" ./demo 'SELECT a FROM t')" 7 "a database named demo opens by its path"
+run "$sdb" demo --help
+like "$status:$out" "0:*sdb demo*DIR*" "and does not hide the command"
 done_testing
