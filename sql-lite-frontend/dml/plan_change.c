@@ -253,11 +253,13 @@ struct op *sdb__change_sort_by_key(struct planner *planner, const struct changer
 
     if (!orders) return NULL;
     orders[0].column = c->target_count + table->column_count;
-    for (unsigned i = 0; table->without_rowid && i < count; i++)
-        orders[i] = (struct order){.column = c->target_count + (unsigned)table->key[i].column,
-                                   .collation = table->key[i].own_collation || table->key[i].is_exact
-                                                    ? ORDERED_BYTES : table->key[i].collation,
-                                   .descending = table->key[i].descending};
+    for (unsigned i = 0; table->without_rowid && i < count; i++) {
+        const struct part *part = &table->key[i];
+
+        orders[i] = (struct order){
+            .column = c->target_count + (unsigned)part->column, .descending = part->descending,
+            .collation = part->own_collation || part->is_exact ? ORDERED_BYTES : part->collation};
+    }
     return sdb__op_sort(planner, c->rows, orders, count, 0, c->rows->width);
 }
 

@@ -261,9 +261,9 @@ sdb_status sdb__share_check_feature(sdb_db *db, uint32_t feature, bool will_use)
         has_old_guest |= !peer->has_ended && peer->hello.version != PROTOCOL_VERSION;
     host->has_new_format |= will_use && !has_old_guest;
     (void)pthread_mutex_unlock(&host->mutex);
-    return has_old_guest ? FAIL(SDB_INVALID, "this needs a new storage format, but a process of the "
-                                "previous release shares %s: end it, and try again", db->path)
-                         : SDB_OK;
+    if (!has_old_guest) return SDB_OK;
+    return FAIL(SDB_INVALID, "this needs a new storage format, but a process of the previous "
+                "release shares %s: end it, and try again", db->path);
 }
 
 /* A guest does not check the file's features. */

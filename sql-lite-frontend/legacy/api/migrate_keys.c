@@ -79,7 +79,8 @@ static sdb_status rekey_rows(struct rekeying *k, struct arena *arena, enum key_f
     if (!k->missing) return SDB_NOMEM;
     for (unsigned i = 0; i < k->table.column_count; i++) k->missing[i] = value_null();
     TRY(sdb__key_set_exact(arena, &k->table,
-                           is_exact && sdb__time_keys_are_possible(k->table.text, false), is_exact));
+                           is_exact && sdb__time_keys_are_possible(k->table.text, false),
+                           is_exact));
     TRY(sdb_cursor_open(table_txn(k->run, &k->table), k->table.keyspace, NULL, &cursor));
     do {
         status = sdb_cursor_next(cursor, &key, &record);

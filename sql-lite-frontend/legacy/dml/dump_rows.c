@@ -137,13 +137,15 @@ bool sdb__expr_may_have_changed(const struct table *table, const struct expr *x)
     const struct column *column = named_column(table, x);
 
     if (column)
-        return strict_is_own(column->strict) || sdb__expr_may_have_changed(table, column->generated);
+        return strict_is_own(column->strict) ||
+               sdb__expr_may_have_changed(table, column->generated);
     if (x->kind == EXPR_CAST || (x->kind == EXPR_BINARY && x->op == OP_CONCAT) ||
         (x->kind == EXPR_CALL && !calls_simple_function(x)))
         return true;
     for (const struct item *i = x->list.first; i; i = i->next)
         if (sdb__expr_may_have_changed(table, i->expr)) return true;
-    return sdb__expr_may_have_changed(table, x->left) || sdb__expr_may_have_changed(table, x->right);
+    return sdb__expr_may_have_changed(table, x->left) ||
+           sdb__expr_may_have_changed(table, x->right);
 }
 
 /* A dump that states its need is believed. `x` may be NULL. */

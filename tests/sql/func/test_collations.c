@@ -249,6 +249,7 @@ static void put_legacy_row(uint8_t last, bool descends)
     DO("COMMIT");
     sdb_sql_close(sql);
     OK(sdb_sql_open(db, NULL, &sql));
+    define(fold);
 }
 
 START_TEST(nocase_keys_of_earlier_releases_are_found)
