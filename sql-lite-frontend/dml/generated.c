@@ -224,7 +224,7 @@ sdb_status sdb__writer_regenerate(struct writer *w, bool *out_changed)
     for (struct generating *g = w->generated; g && g < w->generated + w->generated_count; g++) {
         const struct column *column = &w->table->columns[g->column];
         struct value *stored = &w->row[g->column], fresh;
-        const struct value *value;
+        const struct value *value = stored;
 
         if (g->is_kept) continue;
         run->now_ms = 0;
