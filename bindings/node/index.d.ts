@@ -147,7 +147,10 @@ declare namespace Database {
     dialect?: 'sqlite' | 'standard';
     /** Whether BEGIN or SAVEPOINT may leave a transaction open, which all tasks share; true. */
     manualTransactions?: boolean;
-    /** Whether SQL may use COPY, read_csv and the other file functions; true. */
+    /**
+     * Whether SQL may use COPY, read_csv and the other file functions, and with `readonly` also
+     * ATTACH and VACUUM INTO; true unless `readonly`.
+     */
     fileAccess?: boolean;
     /** The passphrase or the 32-byte key of an encrypted database. It encrypts a new one. */
     key?: string | Buffer;

@@ -23,6 +23,8 @@
  *     drops the table, or rolls the value back. Reading and writing answer SDB_CANCELLED then.
  *   - The size stays. Writing runs no trigger, tries no CHECK and no type of a STRICT table, and
  *     counts as no change; no authorizer is asked, and sdb_sql_on_row tells nobody.
+ *   - While a handle is open, its connection's statements cannot write once another connection has
+ *     committed. They fail with SDB_CONFLICT, because they may rest on the value.
  *   - A handle is used by the thread that uses its connection, and closed before that is.
  */
 #ifndef SDB_BLOB_H

@@ -28,9 +28,13 @@ typedef enum sdb_feature {
 
 /*
  * Turns a feature on (`on` > 0) or off (0), or leaves it (< 0). Returns whether it is on now. All
- * are on by default, except SDB_FEATURE_FILES on a connection with an `attach` callback. Prepared
- * statements follow the change from their next run. PRAGMA trusted_schema is the same setting as
- * SDB_FEATURE_TRUSTED_SCHEMA.
+ * are on by default, except SDB_FEATURE_FILES on a connection that is read-only or has an `attach`
+ * callback. Prepared statements follow the change from their next run. PRAGMA trusted_schema is the
+ * same setting as SDB_FEATURE_TRUSTED_SCHEMA.
+ *
+ * Without SDB_FEATURE_FILES, a read-only connection also refuses VACUUM INTO and ATTACH of a file,
+ * unless it leaves those to its `attach` callback by never setting the feature. PRAGMA query_only
+ * suspends the feature, unless the program has turned it on.
  */
 SDB_API int sdb_sql_feature(sdb_sql *sql, sdb_feature feature, int on);
 

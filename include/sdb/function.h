@@ -47,9 +47,9 @@ typedef sdb_status (*sdb_call_fn)(sdb_call *call);
 enum {
     SDB_FUNCTION_PURE = 1 << 0, /* the same arguments give the same value: it may be called less */
     /*
-     * SQL stored in a database may not call it: views, triggers, CHECK, DEFAULT, generated columns
-     * and indexes. A statement that needs such a call fails with SDB_INVALID. TEMP objects are
-     * exempt. Set it on functions with side effects, so that an untrusted file cannot run them.
+     * SQL stored in a database may not call it: views, triggers, CHECK, DEFAULT, generated columns,
+     * indexes and jobs. A statement that needs such a call fails with SDB_INVALID. TEMP objects are
+     * exempt. Set it on functions that an untrusted file must not run.
      */
     SDB_FUNCTION_DIRECT_ONLY = 1 << 1,
     /* It is harmless with any arguments, so stored SQL may call it with trusted_schema off. */
@@ -57,9 +57,9 @@ enum {
     /* Direct-only for SQL stored in a database that has been served, or has server tokens. */
     SDB_FUNCTION_DIRECT_ONLY_IF_SERVED = 1 << 3,
     /*
-     * It acts outside the database, for example by writing a file or running a program. A call from
-     * stored SQL reports a warning (sdb/hook.h), and is never made for PRAGMA integrity_check,
-     * quick_check or foreign_key_check. This overrides SDB_FUNCTION_PURE and _INNOCUOUS.
+     * It acts outside the database, for example by reading or writing a file. It is direct-only,
+     * and PRAGMA integrity_check and quick_check skip a CHECK that calls it, with a warning.
+     * This overrides SDB_FUNCTION_PURE and _INNOCUOUS.
      */
     SDB_FUNCTION_SIDE_EFFECTS = 1 << 4
 };

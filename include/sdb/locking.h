@@ -47,7 +47,8 @@ SDB_API int sdb_stmt_is_admitted(const sdb_stmt *stmt);
 
 /*
  * Call it after taking the write lock. Moves the open transaction, if any, to the newest commit.
- * SDB_CONFLICT: it has read an older one, and must not write. SDB_BUSY: as for sdb_sql_admit.
+ * SDB_CONFLICT: it, an unfinished statement or a blob handle has read an older one, so the
+ * connection must not write. SDB_BUSY: as for sdb_sql_admit.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_sql_begin_write(sdb_sql *sql, const sdb_db *db);
 

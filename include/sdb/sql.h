@@ -211,6 +211,8 @@ SDB_API void sdb_stmt_free(sdb_stmt *stmt); /* NULL is allowed */
  * Runs it up to its next row. SDB_OK: there is one. SDB_END: it is done, and the next step begins
  * anew. What fails has changed nothing, and has ended. SDB_CONSTRAINT: a row would break a rule of
  * its table.
+ * Reset a statement whose remaining rows you do not need. Until then, this connection's writes fail
+ * with SDB_CONFLICT once another one has committed, because they may rest on its rows.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_stmt_step(sdb_stmt *stmt);
 /* Ends it before its last row. Parameters stay. */

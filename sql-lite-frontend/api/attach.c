@@ -35,6 +35,8 @@
 #include "sql-lite-frontend/plan/sample.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
 #include "sql-lite-frontend/pragma/settings.h"
+#include "sql-lite-frontend/schema/file_access.h"
+#include "sql-lite-frontend/schema/held_reads.h"
 #include "sql-lite-frontend/schema/session_calls.h"
 
 enum { TEMPORARY_CACHE = 16 * 1024 * 1024 }; /* bytes of pages at hand; the rest is packed away */
@@ -91,6 +93,11 @@ static sdb_status refuse_uri_key(const char *path)
                              "VACUUM INTO keeps the key of its source");
 }
 
+static bool is_memory_name(const char *path)
+{
+    return !*path || strcmp(path, ":memory:") == 0;
+}
+
 /* `clause` may be NULL. */
 static sdb_status open_database(const struct sdb_sql *sql, const char *path,
                                 const struct key_clause *clause, sdb_db **out)
@@ -102,7 +109,7 @@ static sdb_status open_database(const struct sdb_sql *sql, const char *path,
 
     TRY(refuse_uri_key(path));
     if (o->attach) return open_through_callback(o, path, clause, out);
-    if (!*path || strcmp(path, ":memory:") == 0) return open_memory(key, 0, out);
+    if (is_memory_name(path)) return open_memory(key, 0, out);
     EACH_FEATURE(feature) {
         const sdb_status status =
             (*feature)->open_file ? (*feature)->open_file(path, key, out) : SDB_END;
@@ -202,6 +209,7 @@ static sdb_status enter(struct sdb_sql *sql, int place, uint64_t mmap_bytes)
 
     TRY(sdb__handle_state(d->db, &sql_counters_type, &counters));
     d->counters = counters;
+    held_reads_forget(sql, place);
     TRY(sdb__cache_request(d->db, d->cache_bytes));
     d->has_cache_request = true;
     TRY(sdb__session_set_mmap(sql, place, mmap_bytes));
@@ -341,6 +349,7 @@ static sdb_status attach_database(struct sdb_sql *sql, const char *path, const c
                     name);
     TRY(limit_judge(sql->limits, SDB_LIMIT_ATTACHED, count_attached(sql) + 1));
     assert(place < DATABASES_MOST);
+    if (!is_memory_name(path)) TRY(sdb__file_access_check_database(sql, "ATTACH"));
     TRY(open_database(sql, path, clause, &db));
     status = sdb_is_inherited(db) ? fail_inherited() : SDB_OK;
     if (status == SDB_OK && clause && sql->options.attach) /* the callback may ignore the key */
@@ -495,6 +504,7 @@ sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
         return FAIL(SDB_INVALID, "cannot VACUUM from within a transaction");
     if (place == DATABASES_MOST) return FAIL(SDB_INVALID, "unknown database %s", name);
     TRY(sdb__session_may_write(sql));
+    TRY(sdb__file_access_check_database(sql, "VACUUM INTO"));
     if (!sql->databases[place].db) TRY(sdb__attach_temporary(sql));
     if (!sql->hooks.omission) TRY(sdb__kind_calls.require_local(sql->databases[place].db));
     TRY(refuse_uri_key(path));

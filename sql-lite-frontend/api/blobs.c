@@ -23,6 +23,7 @@
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/exec/blob_value.h"
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/schema/held_reads.h"
 
 /* In a transaction, complete chunks are stored after so many bytes, to bound a stream's memory. */
 enum { UNSTORED_BYTES_MAX = 16 * CHUNK_BYTES };
@@ -117,6 +118,7 @@ static sdb_status open_value(struct sdb_blob *b, sdb_txn *const *txns, struct bl
 
     TRY(find_blob_place(b, txns, row));
     if (!b->place.database) TRY(keep_name(b, row->stored.table->schema, &b->place.database));
+    held_reads_add(b->sql, 1u << row->stored.table->database, txns);
     status = open_lazy_value(b, txns[row->stored.table->database], row);
     if (status == SDB_OK) b->value->handles++;
     if (status != SDB_END) return status;
@@ -209,6 +211,9 @@ static sdb_status store_alone(void *context, bool *out_again)
     TRY(sdb__txns_begin(sql, sdb__session_writing(sql), txns));
     status = confirm_row(s->blob, txns, &s->row);
     if (status == SDB_OK) status = sdb__blob_value_put(s->blob->value, s->which, &s->row);
+    /* A writable handle has just confirmed its own row, so only other readers can be stale. */
+    if (status == SDB_OK && sql->held.readers > sql->held.writable_blobs)
+        status = sdb__held_reads_admit_commit(sql, txns);
     if (status == SDB_OK) status = sdb__session_may_commit(sql, txns);
     *out_again = status == SDB_OK;
     if (status == SDB_OK) return sdb__txns_end(sql, txns);
@@ -375,10 +380,13 @@ sdb_status sdb_blob_open(sdb_sql *sql, const char *database, const char *table, 
     if (status == SDB_OK) status = keep_name(b, column, &b->place.column);
     if (status == SDB_OK && database) status = keep_name(b, database, &b->place.database);
     if (status == SDB_OK) status = sdb_blob_reopen(b, row);
-    if (status == SDB_OK)
+    if (status == SDB_OK) {
         *out_blob = sql->blobs = b;
-    else
+        sql->held.readers++;
+        sql->held.writable_blobs += b->writes;
+    } else {
         free_blob(b);
+    }
     session_changed(sql);
     return status;
 }
@@ -393,6 +401,8 @@ sdb_status sdb_blob_close(sdb_blob *blob)
     session_changed(blob->sql);
     for (at = &blob->sql->blobs; *at != blob;) at = &(*at)->next;
     *at = blob->next;
+    blob->sql->held.readers--;
+    blob->sql->held.writable_blobs -= blob->writes;
     free_blob(blob);
     return status;
 }

@@ -20,6 +20,10 @@ struct value;
 uint64_t *sdb__sql_version(sdb_sql *sql);
 /* Whether a transaction is open that outlasts a statement. Its start and end raise the counter. */
 bool sdb__sql_is_in_begin(const sdb_sql *sql);
+/* Whether a statement or blob handle is unfinished (schema/held_reads.h). */
+bool sdb__sql_has_readers(const sdb_sql *sql);
+/* After a write has failed with SDB_CONFLICT: whether such a reader is a cause. */
+bool sdb__sql_has_stale_read(const sdb_sql *sql);
 /* Runs BEGIN, usually without preparing it. The authorizer need not be called. */
 SDB_MUST_USE sdb_status sdb__sql_run_begin(sdb_sql *sql);
 

@@ -64,6 +64,7 @@ sdb_status sdb__session_finish_prepared(struct sdb_sql *sql, const char *id, boo
     status = commits ? sdb_prepared_commit(db, id) : sdb_prepared_abort(db, id);
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_INVALID : status;
     sql->databases[DATABASE_MAIN].has_two_phase = true;
+    sql->databases[DATABASE_MAIN].held_commits += commits; /* it is counted as another's */
     ASIDE(sweep(sql, db));
     return SDB_OK;
 }

@@ -37,6 +37,8 @@
 #include "sql-lite-frontend/pragma/secure_delete.h"
 #include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/schema/chunks.h"
+#include "sql-lite-frontend/schema/file_access.h"
+#include "sql-lite-frontend/schema/held_reads.h"
 
 /* ---- the schema --------------------------------------------------------------------------- */
 
@@ -202,6 +204,8 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
         sdb__mem_free(sql->allocator, sql);
         return status;
     }
+    if (!sql->options.attach)
+        sdb__file_access_reset(sql, sql->databases[DATABASE_MAIN].is_readonly);
     *out_sql = sql;
     return SDB_OK;
 }
@@ -275,6 +279,16 @@ uint64_t *sdb__sql_version(sdb_sql *sql)
 bool sdb__sql_is_in_begin(const sdb_sql *sql)
 {
     return sql->is_explicit;
+}
+
+bool sdb__sql_has_readers(const sdb_sql *sql)
+{
+    return sql->held.readers > 0;
+}
+
+bool sdb__sql_has_stale_read(const sdb_sql *sql)
+{
+    return held_reads_may_refuse(sql) && held_reads_apply(sql);
 }
 
 size_t sdb_sql_wrong_at(const sdb_sql *sql)
@@ -387,6 +401,7 @@ static sdb_status commit(struct sdb_sql *sql, const char *id)
     TRY(sdb__pending_test(sql)); /* else it stays open, to be put right */
     if (sql->blobs) TRY(sdb__blobs_before_commit(sql));
     status = sdb__methods_sync(sql);
+    if (status == SDB_OK) status = sdb__held_reads_admit_commit(sql, sql->txns);
     if (status == SDB_OK) status = sdb__session_may_commit(sql, sql->txns);
     if (status != SDB_OK) {
         sdb__status_aside_begin();

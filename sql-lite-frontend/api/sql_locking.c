@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/pragma/settings.h"
+#include "sql-lite-frontend/schema/held_reads.h"
 
 /* DATABASES_MOST if the connection does not have the handle. */
 static int place_of_handle(const struct sdb_sql *sql, const sdb_db *db)
@@ -75,6 +76,15 @@ static bool reads_database(const struct sdb_stmt *s, int place)
             sdb__name_compare(statement->name, "journal_mode") == 0) && names_database(s, place);
 }
 
+unsigned sdb__locking_reads(const struct sdb_stmt *s)
+{
+    unsigned places = 0;
+
+    for (int i = 0; i < DATABASES_MOST; i++)
+        if (s->sql->databases[i].db && reads_database(s, i)) places |= 1u << i;
+    return places;
+}
+
 /* The loaded schema may list dropped or detached tables. The step reports any failure. */
 static void update_plan(struct sdb_stmt *s)
 {
@@ -122,6 +132,7 @@ static sdb_status renew_if_stale(struct sdb_sql *sql, int place, int starting)
     d->seen_commits = commits + sdb__txn_foreign_commits(txn);
     if (d->epoch != sdb__txn_epoch(txn)) session_expire_schema(sql);
     d->epoch = sdb__txn_epoch(txn);
+    sdb__held_reads_compare(sql, place, txn);
     session_doubt_schema(sql);
     return SDB_OK;
 }
@@ -254,11 +265,13 @@ sdb_status sdb_sql_begin_write(sdb_sql *sql, const sdb_db *db)
     sdb_status status;
 
     TRY(pass_exclusion(sql, place, true));
-    if (!sql->txns[place] || sql->databases[place].is_readonly) return SDB_OK;
+    if (sql->databases[place].is_readonly) return SDB_OK;
+    if (!sql->txns[place]) return sdb__held_reads_admit_writer(sql, place);
     TRY(sdb__share_admit_writer(sql->databases[place].db));
     status = see_newest_commit(sql, place); /* which may find that the owner is stopped */
     if (status == SDB_OK || status == SDB_END)
         TRY(sdb__share_admit_writer(sql->databases[place].db));
+    if (status == SDB_OK) return sdb__held_reads_admit_writer(sql, place);
     if (status != SDB_END) return status;
     return FAIL(SDB_CONFLICT, "database is locked; \"%s\" has changed since this transaction read "
                 "it: roll back and retry, or use BEGIN IMMEDIATE", sql->databases[place].name);

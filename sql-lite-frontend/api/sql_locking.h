@@ -13,6 +13,8 @@
 SDB_MUST_USE sdb_status sdb__locking_await_priority(struct sdb_stmt *s);
 /* Lets what stops the statement also end the thread's waits for priority. Returns the old watch. */
 struct priority_watch sdb__locking_watch(struct sdb_stmt *s);
+/* The databases that a planned statement reads, with a bit for each place. */
+unsigned sdb__locking_reads(const struct sdb_stmt *s);
 /* sdb__stmt_plan. A transaction that has read nothing also finds names defined after its BEGIN. */
 SDB_MUST_USE sdb_status sdb__locking_plan(struct sdb_stmt *s);
 

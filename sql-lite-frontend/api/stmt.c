@@ -44,6 +44,7 @@ static INLINE void release_run(struct sdb_stmt *s)
     if (s->own_txns) sdb__txns_abort(s->run.txns);
     stmt_forget_txns(s);
     if (SELDOM(s->warnings)) sdb__warnings_clear(&s->warnings->reported);
+    stmt_stop_reading(s);
     s->own_txns = s->kept = false;
     s->state = STMT_READY;
 }
@@ -67,7 +68,9 @@ static INLINE sdb_status begin_reading(struct sdb_stmt *s)
         TRY(sdb__txns_begin(sql, SDB_TXN_READ, s->run.txns));
         s->own_txns = true;
     }
+    stmt_become_reader(s, s->uses.reads); /* first, because planning may take newer snapshots */
     TRY(stmt_check_plan(s, !s->own_txns && !s->caller));
+    stmt_become_reader(s, SELDOM(s->needs & NEEDS_REVIEW) ? sdb__locking_reads(s) : s->uses.reads);
     s->want = 1;
     if (s->own_txns) {
         /* In SQLite, the implicit transaction of a query also ends PRAGMA defer_foreign_keys. */

@@ -24,6 +24,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/dml/change_counters.h"
+#include "sql-lite-frontend/schema/held_reads.h"
 
 enum stmt_need {
     /* What it runs as. Without one of these it is a query. */
@@ -95,6 +96,22 @@ static inline void stmt_forget_txns(struct sdb_stmt *s)
     static_assert(DATABASES_MOST % 2 == 0, "two halves are all");
     memset((void *)s->run.txns, 0, sizeof s->run.txns / 2);
     memset((void *)(s->run.txns + DATABASES_MOST / 2), 0, sizeof s->run.txns / 2);
+}
+
+/* The statement uses these databases in run.txns, and keeps them held until it ends. */
+static inline void stmt_become_reader(struct sdb_stmt *s, unsigned places)
+{
+    if (!places || s->caller || s->sql->depth) return;
+    s->sql->held.readers += !s->is_reader;
+    s->is_reader = true;
+    held_reads_add(s->sql, places, s->run.txns);
+}
+
+static inline void stmt_stop_reading(struct sdb_stmt *s)
+{
+    assert(s->sql->held.readers >= s->is_reader);
+    s->sql->held.readers -= s->is_reader;
+    s->is_reader = false;
 }
 
 static inline void stmt_take_counters(struct sdb_stmt *s)

@@ -3,8 +3,9 @@
  * stmt_write.c: runs a statement that writes, in the open transaction or in its own.
  *
  * Invariants: I1 an autocommit statement commits before it returns its first row, and is retried
- *   after a write conflict. I2 in an open transaction, a statement that fails is undone, except
- *   with OR FAIL, and the transaction stays open, except with OR ROLLBACK.
+ *   after a write conflict, unless it rests on a stale read (schema/held_reads.h). I2 in an open
+ *   transaction, a statement that fails is undone, except with OR FAIL, and the transaction stays
+ *   open, except with OR ROLLBACK.
  */
 #include <sdb/guard.h>
 #include <sdb/locking.h>
@@ -103,6 +104,7 @@ static INLINE sdb_status write_freely(struct sdb_stmt *s, bool are_shared)
         s->run.broken = CONFLICT_DEFAULT;
         stmt_take_counters(s);
         TRY(stmt_check_plan(s, are_shared));
+        if (SELDOM(s->column_count)) stmt_become_reader(s, s->uses.reads | s->uses.writes);
         if (SELDOM(!(s->needs & NEEDS_CHANGE))) return write_other(s);
         stmt_free_returned(s);
         status = sdb__sequences_run(s->changer, s->planner.changers, &s->returned);
@@ -176,6 +178,7 @@ static sdb_status write_alone(void *context, bool *out_again)
     sdb_status status;
 
     if (sql->loose) sdb__session_settle(sql); /* of a try before this one */
+    stmt_stop_reading(s);
     sql->schema_stirred = 0; /* no change of the connection: stmt_check_plan compares it */
     sdb__uncommitted_reset(sql);
     TRY(sdb__txns_begin(sql, sdb__session_writing(sql), sql->txns));
@@ -193,7 +196,9 @@ static sdb_status write_alone(void *context, bool *out_again)
     s->failed = status != SDB_OK && stays(s, status);
     *out_again = true; /* a definition is met before the commit, too */
     if (status == SDB_OK || s->failed) {
-        status = sdb__session_may_commit(sql, s->run.txns);
+        status = SELDOM(held_reads_may_refuse(sql)) ? sdb__held_reads_admit_commit(sql, s->run.txns)
+                                                    : SDB_OK;
+        if (status == SDB_OK) status = sdb__session_may_commit(sql, s->run.txns);
         *out_again = status == SDB_OK;
         if (status == SDB_OK) {
             status = commit_alone(s, base, stirred);

@@ -17,7 +17,6 @@
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/inherited.h"
-#include "sql-lite-frontend/exec/side_effects.h"
 #include "sql-lite-frontend/exec/stmt_state.h"
 #include "sql-lite-frontend/expr/run_meter.h"
 
@@ -27,7 +26,6 @@ static INLINE sdb_status run_own(struct sdb_call *call, sdb_call_fn fn)
 {
     sdb_status status;
 
-    TRY(own_call_begin(call->call->function));
     call->call->run->sql->effects += call->call->function->purity == IMPURE;
     status = fn(call);
     if (status > 0)

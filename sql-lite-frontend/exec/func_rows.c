@@ -9,7 +9,6 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/own.h"
-#include "sql-lite-frontend/exec/side_effects.h"
 #include "sql-lite-frontend/schema/connection.h"
 
 void sdb__own_take(sdb_call *call, const struct value *value)
@@ -49,7 +48,6 @@ sdb_status sdb__own_rows(struct own_rows *o, struct run *run, struct rowset *row
                             .giving = &giving};
     sdb_status status = SDB_NOMEM;
 
-    TRY(own_call_begin(o->function));
     o->state.begun = true;
     run->sql->effects += !(own_of(&outer)->flags & SDB_FUNCTION_PURE);
     giving.row = sdb__mem_zalloc(run->allocator, giving.width + 1, sizeof *giving.row);

@@ -61,6 +61,7 @@ struct sdb_stmt {
     enum stmt_state state;
     bool steps;                /* it is within a step */
     bool own_txns;             /* run.txns end with the statement */
+    bool is_reader;            /* it is counted in sql->held (schema/held_reads.h) */
     bool kept;                 /* what is left of its rows is in `returned` */
     bool failed;               /* OR FAIL: what it did before stays */
     unsigned row;              /* the present one, in its batch */
@@ -79,7 +80,6 @@ struct sdb_stmt {
     const struct language *language; /* NULL: SQL */
     void *options;
     bool owns_options;
-    bool is_check; /* it checks a database, so its planning has no side effects (side_effects.h) */
     struct stmt_warnings *warnings; /* NULL: it has never had one (exec/stmt_warnings.h) */
     const struct plan_input *inputs; /* in `arena`; a run plans again if one has changed */
 };

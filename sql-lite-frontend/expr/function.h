@@ -103,7 +103,6 @@ struct own_function {
     sdb_function own;
     struct sdb_sql *sql;
     bool removed;
-    bool is_stored_call; /* this is the copy in a struct stored_call (exec/side_effects.h) */
 };
 
 /* For `drifts_from`: a date function that may drift if a modifier names the local time zone. */

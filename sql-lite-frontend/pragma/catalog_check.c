@@ -14,7 +14,6 @@ struct select *sdb__catalog_check_query(struct parse *p, const struct schema *sc
     struct sql_text t = {.allocator = p->arena->allocator};
     bool whole = sdb__name_compare(pragma, "integrity_check") == 0;
 
-    if (schema->sql && schema->sql->planning) schema->sql->planning->is_check = true;
     if (database == DATABASES_MOST) {
         sdb__parse_fail(p, SDB_INVALID, 0, "unknown database %s", place);
         return NULL;

@@ -33,6 +33,7 @@
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/resolve/real_digits.h"
+#include "sql-lite-frontend/schema/file_access.h"
 
 enum {
     PLANS = 1 << 0,       /* a switch: statements that were planned before it was turned are anew */
@@ -70,6 +71,15 @@ static sdb_status set_switch(struct sdb_sql *sql, const struct statement *pragma
 
     if (which->flags & PLANS && *at != is_on(pragma->expr)) session_expire_plans(sql);
     *at = is_on(pragma->expr);
+    return SDB_OK;
+}
+
+static sdb_status set_query_only(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const bool had_files = !sdb__file_access_obstacle(sql);
+
+    TRY(set_switch(sql, pragma));
+    if (had_files && sdb__file_access_obstacle(sql)) session_expire_plans(sql);
     return SDB_OK;
 }
 
@@ -501,7 +511,8 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(page_count, OF_DATABASE, FIGURE(PAGES))                                                      \
     X(page_size, OF_DATABASE, FIGURE(PAGE_BYTES))                                                  \
     X(pragma_list, LISTS, .tell = NULL)                                                            \
-    X(query_only, 0, SWITCH(pragmas.query_only))                                                   \
+    X(query_only, 0, .tell = tell_switch, .set = set_query_only,                                   \
+      .number = AT(pragmas.query_only))                                                            \
     X(quick_check, LISTS, .tell = NULL)                                                            \
     X(read_uncommitted, 0, SWITCH(reads_uncommitted))                                              \
     X(recursive_triggers, PLANS, SWITCH(pragmas.recursive_triggers))                               \

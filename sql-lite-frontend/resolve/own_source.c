@@ -4,7 +4,6 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/own.h"
-#include "sql-lite-frontend/exec/side_effects.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/resolve/schema_trust.h"
@@ -57,8 +56,7 @@ static bool ask_names(struct resolver *r, const struct source *source, struct ro
     if (!giving.row) return false;
     run.sql->plans.heads++;
     run.sql->running++;
-    p->status = own_call_begin(out->own);
-    if (p->status == SDB_OK) p->status = own_of(&outer)->head(&call);
+    p->status = own_of(&outer)->head(&call);
     run.sql->running--;
     if (p->status == SDB_OK) p->status = call.status;
     names = sdb__parse_array(p, giving.at + 1, sizeof *names);
@@ -83,7 +81,7 @@ const struct row_function *sdb__own_source(struct resolver *r, const struct sour
                                                    source->args.count, true, &exists);
     const sdb_function *what;
 
-    if (own) own = sdb__trust_function(r, (const struct own_function *)own, NULL, source->at);
+    if (own) sdb__trust_function(r, (const struct own_function *)own, NULL, source->at);
     else own = sdb__builtin_resolve(r, source->name, source->args.count, true, source->at, &exists);
     if (!own || r->p->status != SDB_OK) return NULL;
     what = &((const struct own_function *)own)->own;

@@ -74,7 +74,7 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
         x->function = sdb__function_find(defined, x->name, count, &exists);
     }
     while (defined && &defined->function != x->function) defined = defined->next;
-    if (defined) x->function = sdb__trust_function(r, defined, core, x->at);
+    if (defined) sdb__trust_function(r, defined, core, x->at);
     if (x->is_standard && !defined && sdb__standard_function(x->name, count))
         x->function = sdb__standard_function(x->name, count);
     if (r->is_definition && !r->watch && !defined) sdb__new_names_check(r, x);

@@ -246,6 +246,7 @@ static void resolve_call(struct resolver *r, struct source *source, struct selec
         if (table) take_table(r, source, table);
     } else {
         source->is_call = false; /* its arguments become terms once they are resolved */
+        if (!is_eponymous) session_note_read(r->schema->sql, table->database);
         take_table(r, source, table);
     }
 }

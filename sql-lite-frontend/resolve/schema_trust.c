@@ -5,7 +5,8 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/exec/side_effects.h"
+#include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/expr/function.h"
 
 #define WHILE_UNTRUSTED " while trusted_schema is off"
 
@@ -73,56 +74,35 @@ static bool is_direct_only(const struct resolver *r, const struct own_function *
 {
     const unsigned flags = function->own.flags;
 
-    return flags & SDB_FUNCTION_DIRECT_ONLY ||
+    return flags & (SDB_FUNCTION_DIRECT_ONLY | SDB_FUNCTION_SIDE_EFFECTS) ||
            (flags & SDB_FUNCTION_DIRECT_ONLY_IF_SERVED && may_be_from_client(r, function->sql));
 }
 
-static const struct function *bind_stored_call(struct resolver *r,
-                                               const struct own_function *function,
-                                               const struct table *table)
-{
-    struct stored_call *call = sdb__parse_array(r->p, 1, sizeof *call);
-
-    if (!call) return &function->function; /* r->p has failed */
-    *call = (struct stored_call){.copy = *function, .kind = "stored SQL"};
-    call->copy.is_stored_call = true;
-    if (r->within && !r->is_aside) {
-        call->kind = r->row ? "trigger" : "view";
-        call->name = r->within;
-    } else if (table && !r->p->is_untrusted) {
-        call->kind = "the definition of table";
-        call->name = table->name;
-    }
-    return &call->copy.function;
-}
-
-const struct function *sdb__trust_function(struct resolver *r, const struct own_function *function,
-                                           const struct select *core, uint32_t at)
+void sdb__trust_function(struct resolver *r, const struct own_function *function,
+                         const struct select *core, uint32_t at)
 {
     const struct table *table = core && core->from.first ? core->from.first->table : NULL;
-    const bool runs = runs_stored_sql(r, table);
-    const unsigned flags = function->own.flags;
-    const bool is_innocuous = flags & SDB_FUNCTION_INNOCUOUS;
 
-    if (!runs && !calls_indirectly(r, function, table)) return &function->function;
-    if (runs && is_direct_only(r, function))
-        sdb__parse_fail(r->p, SDB_INVALID, at,
-                        "unsafe use of %s(); stored SQL cannot call a direct-only function",
-                        function->own.name);
-    else if (!trusts_schema(r) && (!is_innocuous || is_direct_only(r, function)))
+    if (!runs_stored_sql(r, table) && !calls_indirectly(r, function, table)) return;
+    if (is_direct_only(r, function))
+        sdb__parse_fail(r->p, SDB_INVALID, at, "unsafe use of %s(); stored SQL cannot call a "
+                        "direct-only function, but a TEMP view or trigger can", function->own.name);
+    else if (!trusts_schema(r) && !(function->own.flags & SDB_FUNCTION_INNOCUOUS))
         sdb__parse_fail(r->p, SDB_INVALID, at,
                         "unsafe use of %s(); stored SQL cannot call it" WHILE_UNTRUSTED,
                         function->own.name);
-    return flags & SDB_FUNCTION_SIDE_EFFECTS ? bind_stored_call(r, function, table)
-                                             : &function->function;
 }
 
 /* ---- sources ------------------------------------------------------------------------------ */
 
+static bool reads_stored_source(const struct resolver *r, const struct table *table)
+{
+    return !r->watch && !r->schema->sql->is_judging && runs_stored_sql(r, table);
+}
+
 static bool distrusts_source(const struct resolver *r, const struct table *table)
 {
-    return !trusts_schema(r) && !r->watch && !r->schema->sql->is_judging &&
-           runs_stored_sql(r, table);
+    return !trusts_schema(r) && reads_stored_source(r, table);
 }
 
 void sdb__trust_virtual_table(struct resolver *r, const struct table *table, uint32_t at)
@@ -148,10 +128,11 @@ void sdb__trust_pragma_table(struct resolver *r, const struct source *source)
 void sdb__trust_database(struct resolver *r, const struct source *source)
 {
     assert(source->schema);
-    if (is_in_stored_view_or_trigger(r) && distrusts_source(r, NULL) &&
+    if (is_in_stored_view_or_trigger(r) && r->schema->sql && reads_stored_source(r, NULL) &&
         sdb__schema_database(r->schema, source->schema) != r->only - 1)
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "unsafe use of %s.%s; stored SQL cannot "
-                        "name another database" WHILE_UNTRUSTED, source->schema, source->name);
+                        "name another database, so define it again without the database's name",
+                        source->schema, source->name);
 }
 
 /* ---- checks ------------------------------------------------------------------------------- */

@@ -132,6 +132,12 @@ sdb_status sdb__session_may_write(const struct sdb_sql *sql)
 int sdb_sql_feature(sdb_sql *sql, sdb_feature feature, int on)
 {
     if ((unsigned)feature > SDB_FEATURE_STANDARD_ORDER) return 0;
+    if (on >= 0 && feature == SDB_FEATURE_FILES) {
+        const bool is_readonly = sql->databases[DATABASE_MAIN].is_readonly;
+
+        sql->pragmas.file_access = on ? FILES_GRANTED
+                                      : is_readonly ? FILES_CONFINED : FILES_BY_DEFAULT;
+    }
     if (on >= 0 && session_has(sql, feature) != (on > 0)) {
         sql->pragmas.disabled ^= 1u << feature;
         session_expire_plans(sql);

@@ -13,11 +13,13 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/collate.h"
 #include "sql-lite-frontend/expr/optimizations.h"
+#include "sql-lite-frontend/schema/read_mark.h"
 #include "sql-lite-frontend/schema/schema.h"
 
 /* What all connections to one database handle share. */
 struct sql_counters {
     _Atomic unsigned writers;                /* connections that may write */
+    _Atomic unsigned committers;             /* those whose commit is not counted yet */
     _Atomic uint64_t plan_hits, plan_misses; /* these and `morsels` are for sdb_stat */
     _Atomic uint64_t morsels;                /* pieces of work offered to other threads */
 };
@@ -113,6 +115,22 @@ struct sql_locking {
     struct database_uses planned; /* by the statement that is being planned */
 };
 
+/* held_reads.h */
+struct held_reads {
+    unsigned readers;
+    unsigned writable_blobs;   /* among those */
+    unsigned databases, stale; /* a bit for each place */
+    bool precede_txn;          /* there was a reader when the last transaction began */
+    struct read_mark remote;   /* of a query that another connection runs for this one */
+};
+
+/* file_access.h */
+enum file_access {
+    FILES_BY_DEFAULT,
+    FILES_GRANTED, /* the program has turned SDB_FEATURE_FILES on, which overrides query_only */
+    FILES_CONFINED /* it is off on a read-only connection, which also refuses ATTACH */
+};
+
 /* A text dump that is being loaded (legacy/exec/dump_mode.h), until a transaction ends. */
 struct dump_state {
     enum { DUMP_NONE, DUMP_POSSIBLE, DUMP_DECLARED } mode;
@@ -128,6 +146,7 @@ struct sql_pragmas {
     unsigned disabled;              /* a bit for each sdb_feature that is off */
     uint8_t real_digits;            /* fp_digits; 0: the default of 15 */
     uint8_t disabled_optimizations; /* enum optimization */
+    uint8_t file_access;            /* enum file_access */
     bool references;                /* foreign_keys */
     bool has_set_references;        /* otherwise `references` follows the dialect */
     bool exact_like;                /* case_sensitive_like */
@@ -142,6 +161,7 @@ struct sdb_sql {
     struct hooks hooks;
     struct methods methods;
     struct sql_locking locking;
+    struct held_reads held;
     struct database databases[DATABASES_MOST];
     sdb_txn *txns[DATABASES_MOST]; /* that BEGIN began: one of each; NULL: see session_is_open */
     const sdb_allocator *allocator;
@@ -180,7 +200,7 @@ struct sdb_sql {
     bool renames_alone;        /* legacy_alter_table: others go on saying a table's old name */
     bool reads_uncommitted;    /* only remembered: no connection sees uncommitted rows */
     sdb_violation violation;   /* of the running or last statement */
-    unsigned running_checks;   /* of a database: stored SQL has no side effects meanwhile */
+    unsigned running_checks;   /* of a database, which skip a CHECK that has side effects */
     uint8_t drift_check;       /* enum drift_check (method/drift.h): what those do about drift */
     unsigned trigger_depth;    /* triggers and foreign keys' actions that run */
     const struct firing *firing; /* the triggers that run, innermost first */
@@ -325,9 +345,17 @@ static inline void database_see(struct database *d)
     d->seen_commits = sdb__db_data_version(d->db) - d->own_commits;
 }
 
+/* The count of all connections' commits after the last one of another connection that it saw. */
+static inline uint64_t database_own_since(const struct database *d)
+{
+    return d->seen_commits == d->noted_commits ? d->own_since : d->seen_commits + d->own_commits;
+}
+
 /* The connection has committed a change to it. */
 static inline void database_count(struct database *d)
 {
+    d->own_since = database_own_since(d);
+    d->noted_commits = d->seen_commits;
     sdb__db_raise_data_version(d->db);
     d->own_commits++;
 }

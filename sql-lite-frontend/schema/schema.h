@@ -329,6 +329,8 @@ struct database {
     uint64_t own_commits;  /* of sdb__db_data_version: the connection's */
     uint64_t seen_commits; /* the others, when its last transaction began: PRAGMA data_version */
     uint64_t epoch;        /* sdb__txn_epoch of that transaction */
+    uint64_t held_commits, held_snapshot; /* while it is held (held_reads.h) */
+    uint64_t noted_commits, own_since;    /* see database_own_since */
     /* The rest is for sdb/locking.h. */
     uint64_t begun_commits, begun_version; /* of other connections and handles, by its snapshot */
     bool is_exclusive;                     /* PRAGMA locking_mode */

@@ -13,6 +13,7 @@
 #include "index/kv/core/takeover.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/schema/held_reads.h"
 #include "sql-lite-frontend/schema/session_calls.h"
 
 /* What a transaction's own changes may take. */
@@ -52,6 +53,7 @@ sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, s
     epoch = sdb__txn_epoch(*out);
     if (d->epoch && d->epoch != epoch) session_expire_schema(sql);
     d->epoch = epoch;
+    if (flags != SDB_TXN_READ && sql->held.databases) sdb__held_reads_compare(sql, place, *out);
     if (out == &sql->txns[DATABASE_MAIN]) sdb__txn_set_owner(*out, &sdb__sql_txn_owner, sql);
     if (d->cache_bytes && flags != SDB_TXN_READ) sdb__txn_follow_cache(*out, d->cache_bytes);
     sdb__txn_hold(*out, txn_bytes(sql));
@@ -63,6 +65,7 @@ sdb_status sdb__txns_begin(struct sdb_sql *sql, unsigned flags, sdb_txn **txns)
 {
     sdb_status status = SDB_OK;
 
+    held_reads_begin(sql);
     memset(txns, 0, DATABASES_MOST * sizeof *txns);
     if (session_has_only_main(sql)) return sdb__txns_begin_one(sql, DATABASE_MAIN, flags, txns);
     const struct priority_request request = sdb__priority_request((struct priority_request){0});
@@ -108,10 +111,17 @@ sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns)
         if (sdb__txn_has_changed(txns[i])) changed[changes++] = &sql->databases[i];
         txns[count++] = txns[i];
     }
+    for (size_t i = 0; i < changes; i++) atomic_fetch_add(&changed[i]->counters->committers, 1);
     status = sdb__txns_commit(txns, count, sql->serializable); /* foreign keys stay in one */
     if (status == SDB_IN_DOUBT || status == SDB_IO) sdb__txns_keep_loose(sql);
-    /* after another failure some may be committed, and one too many only has others read anew */
-    while (changes && status != SDB_CONFLICT) database_count(changed[--changes]);
+    while (changes) {
+        struct database *d = changed[--changes];
+
+        /* After another failure some may be committed. One too many only makes others read anew. */
+        if (status != SDB_CONFLICT) database_count(d);
+        atomic_fetch_sub(&d->counters->committers, 1);
+        d->held_snapshot += status == SDB_OK;
+    }
     memset(txns, 0, DATABASES_MOST * sizeof *txns);
     return status;
 }

@@ -65,6 +65,9 @@ int bridge_clone(sqlite3 *db, const char *schema, sqlite3 **out);
  */
 void bridge_on_wait(sqlite3 *db, int (*fn)(void *context), void *context);
 
+/* Sets SDB_FEATURE_FILES. With `on` < 0, it is on unless the connection was opened read-only. */
+void bridge_set_file_access(sqlite3 *db, int on);
+
 /* For reading the current row. Valid until the next step. */
 sdb_stmt *bridge_stmt(const sqlite3_stmt *stmt);
 

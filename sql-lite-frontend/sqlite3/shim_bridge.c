@@ -7,6 +7,7 @@
 
 #include "index/kv/core/above.h"
 #include "index/kv/core/priority.h"
+#include "sql-lite-frontend/schema/file_access.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/shim_reader.h"
 
@@ -69,6 +70,12 @@ int bridge_clone(sqlite3 *db, const char *schema, sqlite3 **out)
 
     if (code == SQLITE_OK) (*out)->principal = NULL;
     return code;
+}
+
+void bridge_set_file_access(sqlite3 *db, int on)
+{
+    if (on < 0) sdb__file_access_reset(db->sql, db->readonly);
+    else (void)sdb_sql_feature(db->sql, SDB_FEATURE_FILES, on);
 }
 
 void bridge_on_wait(sqlite3 *db, int (*fn)(void *context), void *context)

@@ -21,6 +21,7 @@
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "engine/base/mutant.h"
 #include "engine/platform/os.h"
+#include "sql-lite-frontend/schema/file_access.h"
 #include "sql-lite-frontend/sqlite3/shim_reader.h"
 
 /* PRAGMA cache_size may ask for so much: there are addresses for a thousand such databases. */
@@ -498,9 +499,11 @@ int shim_open_private(sqlite3 *db, const char *schema, sqlite3 **out)
     own->busy_context = db->busy_context;
     database->uses++;
     code = shim_connect(own, database);
-    if (code == SQLITE_OK)
+    if (code == SQLITE_OK) {
         (void)sdb_sql_feature(own->sql, SDB_FEATURE_STANDARD_ORDER,
                               sdb_sql_feature(db->sql, SDB_FEATURE_STANDARD_ORDER, -1));
+        sdb__file_access_inherit(own->sql, db->sql);
+    }
     code = code == SQLITE_OK ? shim_pass_limits(db, own->sql) : shim_fail(db, code, own->message);
     if (code == SQLITE_OK)
         *out = own;

@@ -324,8 +324,13 @@ static int begin_write(sqlite3 *db, const sdb_db *handle)
 {
     const sdb_status status = sdb_sql_begin_write(locking_connection(db), handle);
 
-    if (status == SDB_CONFLICT) return shim_fail(db, shim_conflict_code(db), "database is locked");
-    return status == SDB_OK ? SQLITE_OK : shim_note(db, status);
+    if (status == SDB_OK) return SQLITE_OK;
+    if (status != SDB_CONFLICT) return shim_note(db, status);
+    if (sdb__sql_has_stale_read(locking_connection(db))) {
+        if (shim_takes_turns) return shim_note(db, status); /* a binding shows the cause */
+        sqlite3_log(shim_conflict_code(db), "%s", sdb_errmsg());
+    }
+    return shim_fail(db, shim_conflict_code(db), "database is locked");
 }
 
 uint64_t shim_txn_commits(struct database *d)
@@ -590,6 +595,16 @@ int shim_txn_join_committers(sqlite3 *db)
     return join_all_committers(db);
 }
 
+/* A transaction keeps what unfinished statements have read, even if they end before it writes. */
+static int begin_beside_readers(sqlite3 *db)
+{
+    if (!sdb__sql_has_readers(db->sql)) return SQLITE_OK;
+    const int code = begin_pending(db);
+
+    if (code != SQLITE_OK) shim_forget_pending(db); /* the program is told that it has failed */
+    return code;
+}
+
 static APART int admit_statement(sqlite3_stmt *stmt, bool *out_done)
 {
     sqlite3 *db = stmt->db;
@@ -602,10 +617,13 @@ static APART int admit_statement(sqlite3_stmt *stmt, bool *out_done)
     if (stmt->kind == KIND_BEGIN && !shim_has_pending(db) && !sdb_sql_txn(db->sql)) {
         db->has_pending_begin = true;
         shim_changed(db);
-        return SQLITE_OK;
+        return begin_beside_readers(db);
     }
-    if (stmt->kind == KIND_SAVEPOINT && !sdb_sql_txn(db->sql))
-        return put_off_savepoint(db, stmt->text);
+    if (stmt->kind == KIND_SAVEPOINT && !sdb_sql_txn(db->sql)) {
+        const int code = put_off_savepoint(db, stmt->text);
+
+        return code == SQLITE_OK ? begin_beside_readers(db) : code;
+    }
     if (shim_has_pending(db) && (stmt->kind == KIND_COMMIT || stmt->kind == KIND_ROLLBACK)) {
         shim_forget_pending(db);
         if (stmt->kind == KIND_ROLLBACK && db->rolled_back)

@@ -119,11 +119,11 @@ is "$status:$err:$(grep -c ordfish a-base.sdb)" 0::0 "an archived database is me
 "$sdb" logged.sdb "INSERT INTO f VALUES ('later')"
 run "$sdb" restore a-base.sdb a-rolled.sdb --archive a-archive
 is "$status:$("$sdb" a-rolled.sdb "SELECT * FROM f('later')")" 0:later "and its copy rolls forward"
-run "$sdb" -readonly logged.sdb "VACUUM INTO 'a-clean.sdb'"
+run "$sdb" -readonly -file-access logged.sdb "VACUUM INTO 'a-clean.sdb'"
 is "$status:$err" 0: "a read-only source needs no merge while nothing is deleted"
 "$sdb" logged.sdb "DELETE FROM f WHERE v = 'kept'"
-run "$sdb" -readonly logged.sdb "VACUUM INTO 'a-warned.sdb'"
+run "$sdb" -readonly -file-access logged.sdb "VACUUM INTO 'a-warned.sdb'"
 like "$status:$err" "0:*the copy may have deleted rows*read-only*" "and otherwise gets a warning"
-run "$sdb" -readonly a-warned.sdb "VACUUM INTO 'a-public.sdb'"
+run "$sdb" -readonly -file-access a-warned.sdb "VACUUM INTO 'a-public.sdb'"
 is "$status:$err:$(grep -c kept a-public.sdb)" 0::0 "a copy has no archive of its own to keep"
 done_testing

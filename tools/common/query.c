@@ -5,6 +5,7 @@
 #include <sdb/hook.h>
 #include <string.h>
 
+#include "sql-lite-frontend/schema/file_access.h"
 #include "tools/common/bytebuf.h"
 #include "tools/common/regexp_function.h"
 
@@ -71,6 +72,7 @@ int query_open(const struct tool *tool, sdb_db *db, const char *table, const cha
     status = sdb_sql_open(db, NULL, out_sql);
     if (status == SDB_OK) status = regexp_define(NULL, *out_sql);
     if (status != SDB_OK) return tool_fail_status(tool, status);
+    sdb__file_access_reset(*out_sql, false); /* an export opens its source read-only by itself */
     sdb_sql_on_progress(*out_sql, tool_poll_interrupt, NULL);
     sdb_sql_on_warning(*out_sql, tool_warn, NULL);
     return table ? prepare_scan(tool, *out_sql, table, out_stmt)

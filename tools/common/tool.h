@@ -36,6 +36,7 @@ struct tool {
     const char *snapshot; /* the one to read; NULL: the database as it is */
     bool force_sql;       /* the shell was started with --force: sql/ keyspaces may change */
     bool distrusts_schema; /* the shell's next connection starts with trusted_schema off */
+    bool allows_files;    /* the shell was started with --file-access */
     int busy_ms;          /* how long tool_open waits for another process */
     bool tolerates_busy;  /* tool_open then succeeds with a NULL database, instead of failing */
     struct shell_backend *backend; /* runs the shell's SQL on a server; NULL: on the file */

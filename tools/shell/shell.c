@@ -154,7 +154,8 @@ static void remember(const struct shell *shell, struct lineedit *edit, const str
 }
 
 /* Opens `name` without touching the shell's database. *out_path is owned. */
-static int open_named(struct tool *tool, const char *name, char **out_path, sdb_db **out_db)
+static int open_named(struct tool *tool, const char *name, char **out_path, sdb_db **out_db,
+                      bool *out_asked_readonly)
 {
     const char *before = tool->path, *problem = NULL;
     unsigned flags = tool->options.flags;
@@ -174,6 +175,7 @@ static int open_named(struct tool *tool, const char *name, char **out_path, sdb_
         done = tool_open(tool, tool->backend ? ":memory:" : *out_path, TOOL_SHELL, out_db);
     else
         done = tool_fail(tool, "%s: %s", name, problem ? problem : "out of memory");
+    *out_asked_readonly = tool->options.flags & SDB_OPEN_READONLY;
     tool->options.flags = flags;
     tool->path = before;
     return done;
@@ -184,7 +186,8 @@ int shell_open(struct shell *shell, const char *name)
     sdb_stats stats = {.size = sizeof stats};
     sdb_db *db = NULL;
     char *path;
-    int done = open_named(shell->tool, name, &path, &db);
+    bool asked_readonly = false;
+    int done = open_named(shell->tool, name, &path, &db, &asked_readonly);
 
     if (done || !db) {
         free(path);
@@ -194,6 +197,7 @@ int shell_open(struct shell *shell, const char *name)
     free(shell->path);
     shell->tool->path = shell->path = path;
     shell->db = db;
+    shell->asked_readonly = asked_readonly;
     shell_changes_begin(shell);
     shell->use[0] = '\0';
     if (shell->interactive && sdb_is_readonly(db) &&

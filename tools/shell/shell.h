@@ -37,6 +37,7 @@ struct shell {
     struct tool *tool;
     sdb_db *db;
     char *path;                          /* of the database; owned */
+    bool asked_readonly;                 /* by an option, or in its URI */
     sdb_changes *changes;                /* what .changes has still to print; may be NULL */
     struct bytebuf saved_changes;        /* what it prints first: read before a VACUUM */
     sdb_sql *sql;                        /* NULL: nobody has needed it yet */

@@ -15,6 +15,7 @@
 #include <sdb/function.h>
 
 #include "tools/common/regexp_function.h"
+#include "sql-lite-frontend/schema/file_access.h"
 #include "tools/common/source.h"
 #include "tools/common/import_options.h"
 #include "tools/common/tool_feature.h"
@@ -42,13 +43,25 @@ static sdb_status fail_with(sdb_call *call, const char *path, const char *what, 
     return sdb_call_fail(call, SDB_IO, sentence);
 }
 
+/* The context of each function is its connection. */
+static sdb_status check_file_access(sdb_call *call, const char *name)
+{
+    const char *obstacle = sdb__file_access_obstacle(sdb_call_context(call));
+    char sentence[SENTENCE];
+
+    if (!obstacle) return SDB_OK;
+    (void)snprintf(sentence, sizeof sentence, "%s() is disabled, because %s", name, obstacle);
+    return sdb_call_fail(call, SDB_DENIED, sentence);
+}
+
 /* NULL if there is no such file, as in sqlite3's shell. */
 static sdb_status read_file(sdb_call *call)
 {
     struct bytebuf path = {0}, all = {0};
     struct source source = {0};
-    sdb_status status = SDB_OK;
+    sdb_status status = check_file_access(call, "readfile");
 
+    if (status != SDB_OK) return status;
     if (take_string(call, 0, &path) && access(bytebuf_text(&path), F_OK) == 0) {
         if (source_open(&source, bytebuf_text(&path), false))
             while (!all.failed && !tool_interrupted() && source_fill(&source))
@@ -82,8 +95,9 @@ static sdb_status write_to(sdb_call *call, const char *path, sdb_slice data)
 static sdb_status write_file(sdb_call *call)
 {
     struct bytebuf path = {0};
-    sdb_status status;
+    sdb_status status = check_file_access(call, "writefile");
 
+    if (status != SDB_OK) return status;
     status = take_string(call, 0, &path)
                  ? write_to(call, bytebuf_text(&path), sdb_arg_text(call, 1))
                  : sdb_call_fail(call, SDB_INVALID, "writefile() requires a file name");
@@ -153,8 +167,9 @@ static sdb_status csv_begin(sdb_call *call, struct csv_reading *csv, bool notifi
         .notice = notifies ? csv_notice : NULL};
     struct bytebuf separator = {0};
     struct stat what;
-    sdb_status status = SDB_OK;
+    sdb_status status = check_file_access(call, "csv");
 
+    if (status != SDB_OK) return status;
     if (sdb_call_args(call) < 1 || sdb_call_args(call) > 2 || !take_string(call, 0, &csv->path))
         return sdb_call_fail(call, SDB_INVALID,
                              "csv() takes a file name and an optional separator");
@@ -232,14 +247,11 @@ static sdb_status csv_finish(sdb_call *call)
 
 sdb_status shell_functions(sdb_sql *sql)
 {
-    /* A server's clients can store views and triggers, which must not reach local files. */
-    const unsigned flags = SDB_FUNCTION_DIRECT_ONLY_IF_SERVED;
     const sdb_function functions[] = {
-        {.name = "readfile", .args = 1, .each = read_file, .flags = flags},
-        {.name = "writefile", .args = 2, .each = write_file,
-         .flags = flags | SDB_FUNCTION_SIDE_EFFECTS},
+        {.name = "readfile", .args = 1, .each = read_file},
+        {.name = "writefile", .args = 2, .each = write_file},
         {.name = "csv", .args = SDB_ARGS_ANY, .rows = csv_rows, .head = csv_head,
-         .finish = csv_finish, .flags = flags},
+         .finish = csv_finish},
     };
     sdb_status status = regexp_define(NULL, sql);
 
@@ -247,6 +259,8 @@ sdb_status shell_functions(sdb_sql *sql)
         sdb_function function = functions[i];
 
         function.size = sizeof function;
+        function.flags = SDB_FUNCTION_SIDE_EFFECTS;
+        function.context = sql;
         status = sdb_sql_define(sql, &function);
     }
     EACH_TOOL_WITH(feature, connect)

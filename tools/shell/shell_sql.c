@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "sql-lite-frontend/api/stmt_meaning.h"
+#include "sql-lite-frontend/schema/file_access.h"
 #include "tools/commands/commands.h"
 #include "tools/common/tool_feature.h"
 #include "tools/shell/shell.h"
@@ -44,6 +45,13 @@ static int busy_timeout(void *context, int ms)
     return tool->busy_ms;
 }
 
+/* A file that is only write-protected restricts nothing. */
+static void set_file_access(const struct shell *shell)
+{
+    if (shell->tool->allows_files) (void)sdb_sql_feature(shell->sql, SDB_FEATURE_FILES, 1);
+    else sdb__file_access_reset(shell->sql, shell->asked_readonly);
+}
+
 int shell_sql_open(struct shell *shell)
 {
     sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
@@ -55,6 +63,7 @@ int shell_sql_open(struct shell *shell)
     if (!shell->sql) {
         status = sdb_sql_open(shell->db, &options, &shell->sql);
         if (status == SDB_OK) sdb_sql_use_locks(shell->sql);
+        if (status == SDB_OK) set_file_access(shell);
         if (status == SDB_OK && shell->tool->distrusts_schema)
             (void)sdb_sql_feature(shell->sql, SDB_FEATURE_TRUSTED_SCHEMA, 0);
         if (status == SDB_OK) status = shell_functions(shell->sql);

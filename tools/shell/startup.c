@@ -22,6 +22,7 @@ static const struct {
     {"guard", NULL, ".guard on", "guard csv and tabs cells that look like formulas"},
     {"dialect", "NAME", "PRAGMA dialect =", "store the SQL dialect: sqlite or standard"},
     {"untrusted", NULL, NULL, "open every database with PRAGMA trusted_schema = OFF"},
+    {"file-access", NULL, NULL, "let SQL reach other files despite -readonly"},
     {"ascii", NULL, ".mode ascii", NULL},
     {"box", NULL, ".mode box", NULL},
     {"column", NULL, ".mode column", NULL},
@@ -79,6 +80,8 @@ int startup_take(struct tool *tool, const struct command *command, struct word *
                 words[kept++] = words[++at];
         } else if (strcmp(table[option].name, "untrusted") == 0) {
             tool->distrusts_schema = true;
+        } else if (strcmp(table[option].name, "file-access") == 0) {
+            tool->allows_files = true;
         } else if (!table[option].value && !table[option].line) {
             *interactive = strcmp(table[option].name, "interactive") == 0;
         } else if (!table[option].value) {

@@ -15,7 +15,7 @@
 /*
  * Takes such options out of words[0…*count) and adds their commands to `out`, each ended by a
  * NUL; up to the second operand, for then come statements. STATUS_DONE, or STATUS_MISUSED after a
- * message. -batch and -interactive change *interactive, and -untrusted changes `tool`.
+ * message. -batch and -interactive change *interactive, and two flags of safety change `tool`.
  */
 int startup_take(struct tool *tool, const struct command *command, struct word *words,
                  size_t *count, struct bytebuf *out, bool *interactive);

@@ -7,6 +7,7 @@
 
 const { NEEDS_MAIN } = require('./errors');
 const { Op } = require('./native');
+const { oldestMark } = require('./open-reads');
 const { Ownership } = require('./ownership');
 const { Readers } = require('./readers');
 const { Receivers } = require('./receivers');
@@ -64,6 +65,8 @@ class Connection extends Session {
   iterators = new Set();
   /** @type {Set<{expire(): void}>} The others: asynchronous, and begun outside a transaction. */
   snapshotIterators = new Set();
+  /** @type {unknown} The one that the library has (open-reads.js). */
+  #readMark = null;
 
   /** @type {Map<string, (target: Connection) => void>} Its names for SQL, the latest last. */
   #definitions = new Map();
@@ -165,6 +168,16 @@ class Connection extends Session {
     if (this.ownership.isUsed && this.scheduler.isBusy) this.#checkOwner();
     this.finishJobs();
     if (this.ownership.isUsed) this.#checkOwner(); // a job may have ended the transaction
+    this.#followReadMark();
+  }
+
+  /** Makes writes fail if the caller's unfinished iterators are stale. */
+  #followReadMark() {
+    const mark = oldestMark(this);
+    if (mark === this.#readMark) return;
+    this.request(Op.setReadMark).value(mark);
+    this.send();
+    this.#readMark = mark;
   }
 
   /** Enough for a request that reads and writes no data, which any task may make. */
@@ -232,6 +245,7 @@ class Connection extends Session {
     const isControl = job.access === Access.CONTROL;
     if (!isControl) this.ownership.checkNotFailed(this.inTransaction);
     this.refusesWrites = !isControl && this.ownership.callerOutlivedRollback;
+    this.#followReadMark();
   }
 
   /**

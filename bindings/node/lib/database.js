@@ -68,7 +68,7 @@ function readSettings(source, options) {
     mmapSize: check.count(given.mmapSize ?? 0, 'the option "mmapSize"'),
     manualTransactions: check.flag(given, 'manualTransactions', true),
     mustExist: check.flag(given, 'fileMustExist'),
-    fileAccess: !('fileAccess' in given) || check.flag(given, 'fileAccess'),
+    fileAccess: 'fileAccess' in given ? 1 + Number(check.flag(given, 'fileAccess')) : 0,
     timeout: check.count(timeout, 'the option "timeout"', 2 ** 31 - 1),
     readers: check.count(given.readers ?? READERS, 'the option "readers"', READERS_MAX),
     logger: check.optional(check.callable, given.verbose, 'the option "verbose"'),
@@ -90,7 +90,7 @@ class Database {
     const settings = readSettings(source, options), connection = new Connection();
     try {
       connection.call(Op.open, settings.file, Number(settings.readonly), Number(settings.mustExist),
-        Number(settings.fileAccess), settings.timeout, settings.logger && 1, settings.image,
+        settings.fileAccess, settings.timeout, settings.logger && 1, settings.image,
         settings.key, Number(settings.noLog), settings.backend);
       const warning = !settings.image && connection.call(Op.checkArchive).string();
       if (warning) process.emitWarning(warning, { code: 'SDB_NOT_ARCHIVED' });

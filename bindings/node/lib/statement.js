@@ -9,6 +9,7 @@
 const check = require('./check');
 const { Connection } = require('./connection');
 const { Op } = require('./native');
+const { OpenRead } = require('./open-reads');
 const { copyArguments, retain } = require('./parameters');
 const { Plan, Prepare } = require('./plans');
 const { Access } = require('./scheduler');
@@ -175,6 +176,7 @@ class RowBatches {
   /** @type {{session: Session, plan: Plan} | null} While the statement has more rows. */
   #query = null;
   #isExpired = false;
+  #read;
   #signal;
   #stopListening = () => {};
 
@@ -184,6 +186,7 @@ class RowBatches {
    */
   constructor(connection, mode, bigints, signal) {
     this.#signal = signal;
+    this.#read = new OpenRead(connection);
     this.#connection = connection;
     this.#mode = mode;
     this.#bigints = bigints;
@@ -208,7 +211,7 @@ class RowBatches {
 
   /** May be called at any time. */
   expire() {
-    this.#isExpired = true;
+    this.#isExpired = this.#read.hasEnded = true;
     this.#release();
   }
 
@@ -243,11 +246,16 @@ class RowBatches {
     this.#checkNotExpired();
     let plan = this.#query?.plan;
     /** @type {unknown[]} */
-    const rows = [];
+    const rows = [], isFirst = !plan;
     if (plan) yield session.request(Op.fetch).int(plan.slot).int(Fetch.BATCH);
     else plan = yield* this.#open(session, start);
     this.#checkNotExpired();
-    if (!readRows(plan, this.#mode, this.#bigints, rows)) this.#endQuery(true);
+    const hasMore = readRows(plan, this.#mode, this.#bigints, rows);
+    if (isFirst && !session.inTransaction) {
+      session.request(Op.getReadMark);
+      this.#read.mark = session.send().value();
+    }
+    if (!hasMore) this.#endQuery(true);
     return rows;
   }
 

@@ -3,19 +3,23 @@
 #include <sdb/backup.h>
 #include <sdb/connection.h>
 #include <sdb/encryption.h>
+#include <string.h>
 
 #include "bindings/node/src/node_session.h"
 #include "index/kv/core/retry_policy.h"
+#include "sql-lite-frontend/schema/read_mark.h"
 
 enum { DBCONFIG_LOAD_EXTENSION = 1005 }; /* enables the C call, but not the SQL function */
 
 /*
- * path, readonly, must exist, file access, timeout, verbose, image and key or NULL, no log, backend
+ * path, readonly, must exist, file access (0: the default, 1: off, 2: on), timeout, verbose,
+ * image and key or NULL, no log, backend
  */
 static sdb_status open_database(struct session *s, struct wire_reader *in)
 {
     const char *path = take_string(in);
-    const bool readonly = take_flag(in), must_exist = take_flag(in), file_access = take_flag(in);
+    const bool readonly = take_flag(in), must_exist = take_flag(in);
+    const int file_access = (int)take_count(in) - 1;
     const int timeout_ms = (int)take_count(in);
     const int writable = SQLITE_OPEN_READWRITE | (must_exist ? 0 : SQLITE_OPEN_CREATE);
     sdb_slice image, key;
@@ -35,7 +39,7 @@ static sdb_status open_database(struct session *s, struct wire_reader *in)
                                    0, readonly ? SQLITE_DESERIALIZE_READONLY : 0)));
     session_attach(s);
     (void)sqlite3_busy_timeout(s->db, timeout_ms);
-    (void)sdb_sql_feature(s->sql, SDB_FEATURE_FILES, file_access);
+    bridge_set_file_access(s->db, file_access);
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_STANDARD_ORDER, 1);
     /* The remaining settings are better-sqlite3's defaults. */
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_QUOTED_STRINGS, 0);
@@ -68,6 +72,30 @@ static sdb_status is_stale(struct session *s, struct wire_reader *in)
 {
     (void)in;
     put_int(&s->reply, bridge_reader_is_stale(s->db));
+    return SDB_OK;
+}
+
+/* -> the mark of the query that has just run, or NULL */
+static sdb_status get_read_mark(struct session *s, struct wire_reader *in)
+{
+    const struct read_mark mark = sdb__read_mark_get(s->sql);
+    const uint64_t numbers[] = {mark.commits, mark.snapshot};
+
+    (void)in;
+    if (mark.is_set) put_blob(&s->reply, (sdb_slice){numbers, sizeof numbers});
+    else put_tag(&s->reply, TAG_NULL);
+    return SDB_OK;
+}
+
+/* such a mark, or NULL */
+static sdb_status set_read_mark(struct session *s, struct wire_reader *in)
+{
+    const sdb_slice bytes = take_bytes(in);
+    uint64_t numbers[2] = {0};
+    const bool is_set = bytes.size == sizeof numbers;
+
+    if (is_set) memcpy(numbers, bytes.data, sizeof numbers);
+    sdb__read_mark_set(s->sql, (struct read_mark){is_set, numbers[0], numbers[1]});
     return SDB_OK;
 }
 
@@ -209,6 +237,8 @@ const struct operation database_operations[] = {
     {"checkArchive", check_archive, ACCESS_NONE},
     {"syncBeforeClose", sync_before_close, ACCESS_NONE},
     {"isStale", is_stale, ACCESS_NONE},
+    {"getReadMark", get_read_mark, ACCESS_NONE},
+    {"setReadMark", set_read_mark, ACCESS_NONE},
     {"allowSchemaWrites", allow_schema_writes, ACCESS_NONE},
     {"beginConcurrent", begin_concurrent, ACCESS_NONE},
     {"afterConflict", after_conflict, ACCESS_NONE},

@@ -214,6 +214,20 @@ test('SQL reads and writes files unless fileAccess is off', t => {
   closed.close();
 });
 
+test('a read-only connection reaches other files only with fileAccess', async t => {
+  const db = open(t), file = `${newPath()}.csv`, query = `SELECT n FROM read_csv('${file}')`;
+  const statements = [query, `COPY (SELECT 8 AS n) TO '${file}'`, `ATTACH '${open(t).name}' AS a`];
+  db.exec(`COPY (SELECT 7 AS n) TO '${file}'`);
+  const confined = open(t, db.name, { readonly: true });
+  for (const sql of [...statements, `VACUUM INTO '${newPath()}'`]) {
+    throws(() => confined.exec(sql), /fileAccess: true/);
+    await rejects(confined.execAsync(sql), /fileAccess: true/);
+  }
+  equal((await db.prepare(query).getAsync()).n, 7);
+  open(t, db.name, { readonly: true, fileAccess: true }).exec(statements.join(';'));
+  equal(scalar(db, query), 8);
+});
+
 test('the parameters of a table can be joined, and set from each other', t => {
   const db = open(t);
   db.table('total', {

@@ -12,7 +12,7 @@ from typing import Any, Self, TypeVar
 
 import sdb
 
-from . import _native, _waiting
+from . import _native, _open_reads, _waiting
 from ._collection import DocumentCursor
 from ._frames import is_frame
 from ._jobs import Job
@@ -248,12 +248,25 @@ class Documents(Items):
 class Cursor(Items):
     """The result of a statement, with the methods of sdb.Cursor as coroutines."""
 
-    __slots__ = ()
+    __slots__ = "_mark", "__weakref__"
+
+    def __init__(self, worker: Worker, target: Any, lease: Lease | None = None) -> None:
+        super().__init__(worker, target, lease)
+        self._take_mark()
+
+    def _take_mark(self) -> None:
+        """Call it in the job that has run the statement."""
+        self._mark = _native.read_mark(self._lease.connection) if self._lease else None
+
+    def _open_mark(self) -> _open_reads.ReadMark | None:
+        has_rows = self._ahead or not (self._target._is_exhausted or self._target._is_closed)
+        return self._mark if has_rows else None
 
     async def _call(self, name: str, /, *arguments: Any, **keywords: Any) -> Any:
         def execute(job: Job) -> Any:
             self._move(job)
             result = getattr(self._target, name)(*arguments, **keywords)
+            self._take_mark()
             return self if result is self._target else result
 
         executes = name.startswith("execute")
@@ -269,7 +282,10 @@ class Cursor(Items):
                 return await super()._call(name, *arguments, **keywords)
             is_read = (name == "execute" and type(self._target) is sdb.Cursor
                        and any(map(is_query, arguments[:1])))
-            return await self._start(execute, is_read)
+            self._mark = None  # the new statement ends the old one
+            result = await self._start(execute, is_read)
+            _open_reads.remember(self)
+            return result
         except asyncio.CancelledError:
             self._is_incomplete = True
             raise

@@ -12,14 +12,15 @@ def connect(
     check_same_thread: bool = True, factory: Callable[..., Connection] = Connection,
     cached_statements: int = 128, uri: bool = False, *,
     autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
-    file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
+    file_access: bool | None = None, key: str | bytes | None = None, dialect: str | None = None,
     backend: str = "auto", no_log: bool = False, mmap_size: int = 0, **extra: Any,
 ) -> Connection:
     """Open or create a database file, or ":memory:". The arguments are those of sqlite3.connect.
 
     `timeout` is the seconds to wait for another writer. With `native_types`, results of sdb's
     types, such as the DATE columns of a STRICT table, are Python's dates, Decimals and UUIDs.
-    Without `file_access`, SQL cannot use COPY, read_csv or the other file functions.
+    Without `file_access`, SQL cannot use COPY, read_csv or the other file functions, and on a
+    read-only connection not ATTACH or VACUUM INTO. By default only a writable connection has it.
     `key` is the passphrase or the 32-byte key of an encrypted database, and encrypts a new one.
     `dialect`, "sqlite" or "standard", is stored in the file. By default the file keeps its own.
     `backend="posix"` makes no io_uring system call, for a sandbox that forbids them.
@@ -36,7 +37,7 @@ def connect(
         ("uri", uri, False),
         ("autocommit", autocommit, LEGACY_TRANSACTION_CONTROL),
         ("native_types", native_types, True),
-        ("file_access", file_access, True),
+        ("file_access", file_access, None),
         ("key", key, None),
         ("dialect", dialect, None),
         ("backend", backend, "auto"),

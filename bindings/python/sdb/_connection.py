@@ -67,8 +67,8 @@ class Connection(Defining):
         isolation_level: str | None = "", check_same_thread: bool = True, factory: object = None,
         cached_statements: int = 128, uri: bool = False, *,
         autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
-        file_access: bool = True, key: str | bytes | None = None, dialect: str | None = None,
-        backend: str = "auto", no_log: bool = False, mmap_size: int = 0,
+        file_access: bool | None = None, key: str | bytes | None = None,
+        dialect: str | None = None, backend: str = "auto", no_log: bool = False, mmap_size: int = 0,
         compatibility: object = None,
     ) -> None:
         _removed.check("compatibility", compatibility)
@@ -84,7 +84,8 @@ class Connection(Defining):
         timeout_ms = int(min(max(timeout, 0) * 1000, 2**31 - 1))
         self._open(
             os.fsencode(database), uri, timeout_ms, check_same_thread, cached_statements,
-            detect_types, native_types, file_access, backend, no_log,
+            detect_types, native_types, -1 if file_access is None else bool(file_access), backend,
+            no_log,
         )
         self.row_factory = None
         self.text_factory = str

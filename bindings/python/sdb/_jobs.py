@@ -12,6 +12,7 @@ from typing import Any
 
 from . import _warnings
 from ._connection import Connection
+from ._open_reads import ReadMark
 from ._readers import Lease
 from ._scopes import Place, Scope
 
@@ -23,7 +24,7 @@ class Job:
         "function", "place", "is_read", "lease", "is_bound", "opens", "closes", "is_last",
         "must_run", "context", "warnings", "result", "error", "outbox", "future", "connection",
         "line", "number", "queued_at", "is_cancelled", "is_running", "is_delayed", "waits_for_lock",
-        "is_done",
+        "is_done", "read_mark",
     )
     future: asyncio.Future[None]
     connection: Connection
@@ -39,6 +40,7 @@ class Job:
         self.is_read = is_read  # it may be one: a reader refuses it otherwise
         self.lease: Lease | None = None
         self.is_bound = False  # to its lease, or without one to the main connection
+        self.read_mark: ReadMark | None = None  # of its task's oldest unfinished query
         self.opens: Scope | None = None
         self.closes: Scope | None = None
         self.is_last = False  # it closes the connection, after the reads before it

@@ -229,6 +229,15 @@ class Scheduler:
                 job.is_running = False
                 connection._set_cancelled(False)
 
+    def _run_with_mark(self, job: Job, main: Connection) -> None:
+        if not job.read_mark:
+            return self._run(job, main)
+        _native.set_read_mark(main, *job.read_mark)
+        try:
+            return self._run(job, main)
+        finally:
+            _native.set_read_mark(main)
+
     def _run_read(self, job: Job, inbox: Inbox) -> None:
         assert self.readers
         needs_main = False
@@ -260,7 +269,7 @@ class Scheduler:
                 if self.main is None:
                     self._open(job)
                 else:
-                    self._run(job, self.main)
+                    self._run_with_mark(job, self.main)
             finally:
                 self._after_call()
         except BaseException as error:

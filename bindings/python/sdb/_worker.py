@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AbstractContextManager, asynccontextmanager, contextmanager, nullcontext
 from typing import Any, TypeVar
 
-from . import _warnings
+from . import _open_reads, _warnings
 from ._callers import acts_for
 from ._connection import Connection
 from ._errors import OperationalError, ProgrammingError
@@ -109,6 +109,7 @@ class Worker:
         if loop is not self._loop:
             self._change_loop(loop)
         job.outbox, job.future = self._outbox, loop.create_future()
+        job.read_mark = _open_reads.oldest_mark(self)
         self._scheduler.submit(job)
         error: BaseException | None = None
         while not job.is_done:

@@ -98,13 +98,13 @@ static bool lock_and_close(Connection *self)
 static PyObject *connection_open(Connection *self, PyObject *args)
 {
     int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
-    int is_uri, timeout_ms, checks_thread, has_file_access, skips_log, code;
+    int is_uri, timeout_ms, checks_thread, file_access, skips_log, code;
     const char *path, *backend;
     sqlite3 *db;
 
-    if (!PyArg_ParseTuple(args, "ypipiippsp:connect", &path, &is_uri, &timeout_ms, &checks_thread,
+    if (!PyArg_ParseTuple(args, "ypipiipisp:connect", &path, &is_uri, &timeout_ms, &checks_thread,
                           &self->cache_size, &self->detect_types, &self->native_types,
-                          &has_file_access, &backend, &skips_log) ||
+                          &file_access, &backend, &skips_log) ||
         !lock_and_close(self))
         return NULL;
     if (is_uri) flags |= SQLITE_OPEN_URI;
@@ -115,7 +115,7 @@ static PyObject *connection_open(Connection *self, PyObject *args)
         self->timeout_ms = timeout_ms;
         self->creator = checks_thread ? PyThread_get_thread_ident() : 0;
         (void)sqlite3_busy_timeout(db, timeout_ms);
-        (void)sdb_sql_feature(bridge_sql(db), SDB_FEATURE_FILES, has_file_access);
+        bridge_set_file_access(db, file_access);
         (void)sdb_sql_feature(bridge_sql(db), SDB_FEATURE_STANDARD_ORDER, 1);
     } else {
         raise_error(sqlite3_extended_errcode(db), sqlite3_errmsg(db));

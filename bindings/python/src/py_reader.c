@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* py_reader.c: the readers of an async connection (bridge.h, ../sdb/_readers.py). */
 #include "bindings/python/src/binding.h"
+#include "sql-lite-frontend/schema/read_mark.h"
 
 /* Opens a new Connection object as a reader of `parent`, which another thread may be using. */
 static PyObject *reader_open(PyObject *Py_UNUSED(self), PyObject *args)
@@ -60,6 +61,35 @@ static PyObject *publish_settings(PyObject *Py_UNUSED(self), PyObject *connectio
     return Py_NewRef(Py_None);
 }
 
+/* Returns the mark of a reader's last query, or None. The caller has the reader to itself. */
+static PyObject *read_mark(PyObject *Py_UNUSED(self), PyObject *connection)
+{
+    Connection *reader;
+
+    if (!as_connection(connection, &reader) || !connection_check_open(reader)) return NULL;
+    const struct read_mark mark = sdb__read_mark_get(bridge_sql(reader->db));
+
+    return mark.is_set ? Py_BuildValue("KK", (unsigned long long)mark.commits,
+                                       (unsigned long long)mark.snapshot)
+                       : Py_NewRef(Py_None);
+}
+
+/* Takes a connection and the two numbers of a mark. Without those, it removes the mark. */
+static PyObject *set_read_mark(PyObject *Py_UNUSED(self), PyObject *args)
+{
+    unsigned long long commits = 0, snapshot = 0;
+    Connection *c;
+
+    if (!PyArg_ParseTuple(args, "O&|KK", as_connection, &c, &commits, &snapshot) ||
+        !connection_lock(c))
+        return NULL;
+    if (c->db)
+        sdb__read_mark_set(bridge_sql(c->db),
+                           (struct read_mark){PyTuple_Size(args) > 1, commits, snapshot});
+    connection_leave(c);
+    return Py_NewRef(Py_None);
+}
+
 /* Returns a keyspace for another connection of its pool. They agree on epochs. */
 static PyObject *keyspace_copy(PyObject *Py_UNUSED(self), PyObject *args)
 {
@@ -86,6 +116,8 @@ PyMethodDef reader_functions[] = {
     {"reader_open", reader_open, METH_VARARGS, NULL},
     {"reader_follow", reader_follow, METH_VARARGS, NULL},
     {"publish_settings", publish_settings, METH_O, NULL},
+    {"read_mark", read_mark, METH_O, NULL},
+    {"set_read_mark", set_read_mark, METH_VARARGS, NULL},
     {"keyspace_copy", keyspace_copy, METH_VARARGS, NULL},
     {0},
 };

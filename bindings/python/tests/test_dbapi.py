@@ -228,6 +228,26 @@ class TypeTest(DatabaseTest):
         for sql in f"SELECT * FROM read_csv('{path}')", f"COPY t TO '{path}'":
             self.assertRaisesRegex(sdb.DatabaseError, "disabled", closed.execute, sql)
 
+    def test_a_read_only_connection_reaches_files_only_if_allowed(self):
+        rows, copy = os.path.join(self.folder, "rows.csv"), os.path.join(self.folder, "copy.sdb")
+        self.db.execute(f"COPY (SELECT 7 AS n) TO '{rows}'")
+        statements = [f"SELECT * FROM read_csv('{rows}')", f"SELECT * FROM '{rows}'",
+                      f"COPY (SELECT 8 AS n) TO '{rows}'", f"VACUUM INTO '{copy}'",
+                      f"ATTACH '{copy}' AS copy"]
+        uri = f"file:{self.path}?mode=ro"
+        with closing(sdb.connect(uri, uri=True)) as reader:
+            for sql in statements:
+                self.assertRaisesRegex(sdb.DatabaseError, "file_access=True", reader.execute, sql)
+        self.assertEqual((self.value(statements[0]), os.path.exists(copy)), (7, False))
+        self.db.execute("PRAGMA query_only = ON")
+        for sql in statements[:3]:
+            self.assertRaisesRegex(sdb.DatabaseError, "query_only", self.db.execute, sql)
+        with closing(sdb.connect(uri, uri=True, file_access=True)) as reader:
+            for sql in statements:
+                reader.execute(sql).fetchall()
+            reader.execute("PRAGMA query_only = ON")
+            self.assertEqual(reader.execute(statements[0]).fetchall(), [(8,)])
+
     def test_adapters_and_converters(self):
         sdb.register_adapter(complex, str)
         sdb.register_converter("complex", lambda text: complex(text.decode()))

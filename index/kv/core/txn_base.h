@@ -8,6 +8,8 @@
 
 /* Like sdb__txn_sight, and also for a writer that has no changes yet, and no read set. */
 uint64_t sdb__txn_base(const sdb_txn *txn);
+/* The number of the last commit in its snapshot, whatever it has read or changed. */
+uint64_t sdb__txn_snapshot_commit(const sdb_txn *txn);
 /* After a transaction with this base has committed changes: true if its commit is the next one. */
 bool sdb__commit_follows(const sdb_db *db, uint64_t base);
 

@@ -468,6 +468,11 @@ uint64_t sdb__txn_base(const sdb_txn *txn)
                ? 0 : txn->snapshot.commit;
 }
 
+uint64_t sdb__txn_snapshot_commit(const sdb_txn *txn)
+{
+    return txn->snapshot.commit;
+}
+
 bool sdb__commit_follows(const sdb_db *db, uint64_t base)
 {
     return !db->guest && !db->replication && sdb__snapshot_visible(db) == base + 1;

@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/files/import/output_file.h"
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/parse/dialect.h"
+#include "sql-lite-frontend/schema/file_access.h"
 
 struct copy_job {
     sdb_stmt *stmt;
@@ -268,10 +269,9 @@ sdb_status sdb__copy_run(sdb_stmt *stmt)
         stmt, stmt->parse.statement->copy,
         .options = {sizeof job.options,
                     .flags = SDB_IMPORT_SQL_MESSAGES | SDB_IMPORT_KEEP_EMPTY_ROWS}};
+    const char *obstacle = sdb__file_access_obstacle(stmt->sql);
 
-    if (!sdb__file_access_is_allowed(stmt->sql))
-        return FAIL(SDB_DENIED, "COPY is disabled, because this connection restricts access to "
-                    "other files");
+    if (obstacle) return FAIL(SDB_DENIED, "COPY is disabled, because %s", obstacle);
     for (const struct item *option = job.copy->options.first; option; option = option->next)
         TRY(take_copy_option(&job, option));
     TRY(job.copy->is_from ? copy_from_file(&job) : copy_to_file(&job));

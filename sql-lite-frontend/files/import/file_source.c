@@ -27,6 +27,7 @@
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/column_note.h"
+#include "sql-lite-frontend/schema/file_access.h"
 #include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/types/type_nested.h"
 
@@ -89,12 +90,6 @@ bool sdb__file_is_function(const struct sdb_sql *sql, const char *name)
     return reads_files(sdb__method_find(sql, name, false));
 }
 
-/* A program that allows no attached database has not agreed to file access. */
-bool sdb__file_access_is_allowed(const struct sdb_sql *sql)
-{
-    return session_has(sql, SDB_FEATURE_FILES) && sql->limits[SDB_LIMIT_ATTACHED] > 0;
-}
-
 static const char *function_for(const char *path)
 {
     static const struct {
@@ -108,14 +103,20 @@ static const char *function_for(const char *path)
     return sdb__path_is_geojson(path) ? "read_geojson" : NULL;
 }
 
+/* A connection that is refused only because it does not write is told how to allow files. */
+static bool may_name_files(const struct sdb_sql *sql)
+{
+    return sql->limits[SDB_LIMIT_ATTACHED] > 0 &&
+           (session_has(sql, SDB_FEATURE_FILES) || sql->pragmas.file_access == FILES_CONFINED);
+}
+
 bool sdb__file_make_call(struct resolver *r, struct source *source)
 {
     const char *path = source->name, *function = function_for(path);
     const char *stem = path + os_name_offset(path);
     struct expr *argument;
 
-    if (!function || source->schema || source->indexed_by ||
-        !sdb__file_access_is_allowed(r->schema->sql) ||
+    if (!function || source->schema || source->indexed_by || !may_name_files(r->schema->sql) ||
         !sdb__file_is_function(r->schema->sql, function))
         return false;
     argument = sdb__parse_alloc(r->p, sizeof *argument);
@@ -191,16 +192,17 @@ static bool may_read(struct resolver *r, const struct source *source, const char
                                     {SDB_ATTACH, path, NULL, NULL, r->within}};
     const struct sdb_sql *sql = r->schema->sql;
     const struct guard *guard = sql->guard.fn ? &sql->guard : NULL;
+    const char *obstacle = sdb__file_access_obstacle(sql);
     /* A method's query and a table's definition may come from the file, too. */
     const bool is_stored = (resolver_is_stored(r) && r->only) || r->is_definition ||
-                           sql->methods.depth;
+                           sql->methods.depth || (r->p->is_untrusted && !obstacle);
 
     if (is_stored && !MUTANT(import_view_reads_files))
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "unsafe use of %s(); stored views and "
                         "triggers cannot read files, but TEMP ones can", source->name);
-    else if (!sdb__file_access_is_allowed(sql))
-        sdb__parse_fail(r->p, SDB_DENIED, source->at, "%s() is disabled, because this connection "
-                        "restricts access to other files", source->name);
+    else if (obstacle)
+        sdb__parse_fail(r->p, SDB_DENIED, source->at, "%s() is disabled, because %s", source->name,
+                        obstacle);
     for (size_t i = 0; guard && r->p->status == SDB_OK && i < 2; i++)
         if (guard->fn(guard->context, &questions[i]) != SDB_ALLOW)
             sdb__parse_fail(r->p, SDB_DENIED, source->at, "not authorized to read %s", path);

@@ -47,7 +47,6 @@ struct table *sdb__file_resolve(struct resolver *r, struct source *source);
 
 /* ---- COPY --------------------------------------------------------------------------------- */
 
-bool sdb__file_access_is_allowed(const struct sdb_sql *sql);
 SDB_MUST_USE sdb_status sdb__copy_run(struct sdb_stmt *stmt);
 
 #endif

@@ -79,13 +79,14 @@ def stored_sql():
                    "CREATE VIEW c AS SELECT * FROM csv('own.csv');"
                    "CREATE TRIGGER w AFTER INSERT ON t BEGIN SELECT writefile('leaked', 'x'); END")
     pathlib.Path("own.csv").write_text("a,b\n1,2\n")
-    sdb("own.sdb", "CREATE VIEW mine AS SELECT b FROM csv('own.csv')")
+    sdb("own.sdb", "CREATE TABLE own(a)")
+    mine = "CREATE TEMP VIEW mine AS SELECT b FROM csv('own.csv')"
     attach = "ATTACH 'open.sdb' AS other"
     for statement in "INSERT INTO t VALUES (1)", "SELECT * FROM v", "SELECT * FROM c":
         assert "unsafe use" in sdb("open.sdb", statement, status=1)
         assert "unsafe use" in sdb("own.sdb", attach, statement, status=1)
     assert not os.path.exists("leaked")
-    assert sdb("own.sdb", attach, "SELECT * FROM mine") == "2"
+    assert sdb("own.sdb", attach, mine, "SELECT * FROM mine") == "2"
 
 
 def shared_key():

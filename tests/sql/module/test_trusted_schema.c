@@ -195,30 +195,52 @@ END_TEST
 
 /* ---- side effects ------------------------------------------------------------------------- */
 
-START_TEST(a_stored_call_with_side_effects_warns_at_every_run)
+/* The first runs leave plans in the cache and in virtual tables. */
+START_TEST(stored_sql_cannot_call_a_function_that_acts_outside)
 {
-    create_stored(_i, "main");
-    define(SDB_FUNCTION_SIDE_EFFECTS | SDB_FUNCTION_INNOCUOUS);
-    for (int i = 0; i < 3; i++) {
-        expect_calls(_i);
-        ck_assert_int_gt(warnings, 0);
-        ck_assert_ptr_nonnull(strstr(last_warning, "which acts outside the database"));
-    }
-    DISTRUST();
-    BALKS(stored[_i].use, "unsafe use of");
+    const int number = _i % STORED_COUNT;
+
+    create_stored(number, _i / STORED_COUNT % 2 ? "aux" : "main");
+    for (int i = 0; i < 3; i++) expect_calls(number);
+    define(_i < 2 * STORED_COUNT ? SDB_FUNCTION_SIDE_EFFECTS | SDB_FUNCTION_INNOCUOUS
+                                 : SDB_FUNCTION_DIRECT_ONLY | SDB_FUNCTION_PURE);
+    BALKS(stored[number].use, "stored SQL cannot call a direct-only function");
+    ck_assert_int_eq(calls, 0);
+    GIVES("SELECT f(1)", "7");
 }
 END_TEST
 
-START_TEST(only_a_stored_call_that_is_made_warns)
+START_TEST(temporary_views_and_triggers_can_have_side_effects)
 {
     define(SDB_FUNCTION_SIDE_EFFECTS);
     DO("CREATE TABLE t(a); CREATE TEMP VIEW v AS SELECT f(1);"
-       "CREATE TRIGGER g AFTER INSERT ON t WHEN new.a > 1 BEGIN SELECT f(1); END");
-    GIVES("SELECT f(1); SELECT * FROM v; INSERT INTO t VALUES(1)", "7;7");
+       "CREATE TEMP TRIGGER g AFTER INSERT ON t BEGIN SELECT f(1); END");
+    GIVES("SELECT * FROM v; INSERT INTO t VALUES(1)", "7");
+    ck_assert_int_eq(calls, 2);
     ck_assert_int_eq(warnings, 0);
-    DO("INSERT INTO t VALUES(2), (3)");
-    ck_assert_int_eq(warnings, 1);
-    ck_assert_ptr_eq(strstr(last_warning, "trigger \"g\" calls f()"), last_warning);
+}
+END_TEST
+
+START_TEST(a_schema_change_asks_no_direct_only_function_for_its_columns)
+{
+    DO("CREATE TABLE t(a); CREATE VIEW v AS SELECT * FROM t, rows_of(1)");
+    define(SDB_FUNCTION_DIRECT_ONLY);
+    (void)sql_rows(sql, "ALTER TABLE t RENAME TO u");
+    (void)sql_rows(sql, "PRAGMA table_info(v)");
+    DO("DROP VIEW v");
+    ck_assert_int_eq(calls, 0);
+}
+END_TEST
+
+START_TEST(a_function_can_be_direct_only_in_served_databases)
+{
+    sdb_keyspace *tokens;
+
+    define(SDB_FUNCTION_DIRECT_ONLY_IF_SERVED);
+    DO("CREATE VIEW v AS SELECT f(1)");
+    GIVES("SELECT * FROM v", "7");
+    OK(sdb_keyspace_open(db, "sdb/tokens", 0, &tokens));
+    BALKS("SELECT 1 FROM v", "stored SQL cannot call a direct-only function");
 }
 END_TEST
 
@@ -231,22 +253,21 @@ START_TEST(a_check_has_no_side_effects)
     create_stored(_i, "main");
     expect_calls(_i);
     define(SDB_FUNCTION_SIDE_EFFECTS);
-    expect_calls(_i); /* a virtual table keeps the plan */
-    calls = 0;
     for (size_t i = 0; i < sizeof checks / sizeof *checks; i++) (void)sql_rows(sql, checks[i]);
     ck_assert_int_eq(calls, 0);
-    expect_calls(_i);
 }
 END_TEST
 
 START_TEST(a_check_skips_only_the_constraint_with_side_effects)
 {
-    define(SDB_FUNCTION_SIDE_EFFECTS);
     DO("CREATE TABLE t(a CHECK(f(a)), b CHECK(b > 0)); INSERT INTO t VALUES(1, 1)");
+    define(SDB_FUNCTION_SIDE_EFFECTS);
     GIVES("PRAGMA integrity_check", "ok");
     ck_assert_ptr_nonnull(strstr(last_warning, "of table \"t\" was not verified"));
+    define(0);
     DO("PRAGMA ignore_check_constraints = 1; UPDATE t SET b = 0;"
        "PRAGMA ignore_check_constraints = 0");
+    define(SDB_FUNCTION_SIDE_EFFECTS);
     GIVES("PRAGMA integrity_check", "CHECK constraint failed in t");
     GIVES("SELECT f(quick_check) FROM pragma_quick_check", "7");
     DISTRUST();
@@ -254,11 +275,12 @@ START_TEST(a_check_skips_only_the_constraint_with_side_effects)
 }
 END_TEST
 
-START_TEST(stored_sql_may_act_on_the_result_of_a_check)
+START_TEST(temporary_sql_may_act_on_the_result_of_a_check)
 {
     define(SDB_FUNCTION_SIDE_EFFECTS);
-    DO("CREATE TABLE log(a); CREATE TRIGGER tell AFTER INSERT ON log BEGIN SELECT f(new.a); END;"
-       "CREATE VIEW report AS SELECT f(integrity_check) FROM pragma_integrity_check");
+    DO("CREATE TABLE log(a);"
+       "CREATE TEMP TRIGGER tell AFTER INSERT ON log BEGIN SELECT f(new.a); END;"
+       "CREATE TEMP VIEW report AS SELECT f(integrity_check) FROM pragma_integrity_check");
     DO("INSERT INTO log SELECT * FROM pragma_integrity_check");
     GIVES("SELECT * FROM report", "7");
     ck_assert_int_eq(calls, 2);
@@ -269,7 +291,7 @@ START_TEST(a_check_fails_if_an_index_has_side_effects)
 {
     DO("CREATE TABLE t(a); CREATE INDEX i ON t(f(a)); INSERT INTO t VALUES(1)");
     define(SDB_FUNCTION_SIDE_EFFECTS);
-    BALKS("PRAGMA integrity_check", "a check of the database cannot have side effects");
+    BALKS("PRAGMA integrity_check", "unsafe use of f()");
 }
 END_TEST
 
@@ -396,11 +418,14 @@ int main(void)
     tcase_add_test(cases, the_pragma_and_the_feature_are_one_setting);
     tcase_add_test(cases, schema_changes_and_listings_call_no_table_function);
     tcase_add_test(cases, a_materialized_view_calls_no_program_function);
-    tcase_add_loop_test(cases, a_stored_call_with_side_effects_warns_at_every_run, 0, STORED_COUNT);
-    tcase_add_test(cases, only_a_stored_call_that_is_made_warns);
+    tcase_add_loop_test(cases, stored_sql_cannot_call_a_function_that_acts_outside, 0,
+                        4 * STORED_COUNT);
+    tcase_add_test(cases, temporary_views_and_triggers_can_have_side_effects);
+    tcase_add_test(cases, a_schema_change_asks_no_direct_only_function_for_its_columns);
+    tcase_add_test(cases, a_function_can_be_direct_only_in_served_databases);
     tcase_add_loop_test(cases, a_check_has_no_side_effects, 0, STORED_COUNT);
     tcase_add_test(cases, a_check_skips_only_the_constraint_with_side_effects);
-    tcase_add_test(cases, stored_sql_may_act_on_the_result_of_a_check);
+    tcase_add_test(cases, temporary_sql_may_act_on_the_result_of_a_check);
     tcase_add_test(cases, a_check_fails_if_an_index_has_side_effects);
     tcase_add_test(cases, untrusted_definitions_use_only_innocuous_modules);
     tcase_add_test(cases, a_stored_table_cannot_name_a_function_that_reads_files);

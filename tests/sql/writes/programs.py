@@ -6,6 +6,7 @@ import random
 import template
 from blob_handles import BlobHandles
 from ddl import Ddl
+from unfinished import Episodes
 from virtual_tables import VirtualTables
 
 STANDARD_ORDER = "PRAGMA write_order = standard"
@@ -15,14 +16,18 @@ FEATURES = {
     "generated": 0.5, "hooks": 0.3, "large": 0.04, "lsm": 0.25, "read-seldom": 0.2,
     "recursive-triggers": 0.1, "sessions": 0.15, "standard-order": 0.2, "temp": 0.25,
     "triggers": 0.8, "two-connections": 0.15, "views": 0.7, "virtual": 0.25, "large-values": 0.06,
+    "unfinished": 0.8,  # of those with two connections
 }
 STEPS = 120
+EPISODES = 4
 
 
 def choose_features(seed: int, required: set[str], excluded: set[str]) -> set[str]:
     chooser = random.Random(f"features {seed}")
     features = {name for name, share in FEATURES.items() if chooser.random() < share}
     features = (features | required) - excluded
+    if "unfinished" in required:
+        features |= {"two-connections"}
     if "sessions" in features:  # SQLite's sessions need the pre-update hook for themselves
         features -= {"hooks"}
     if features & {"hooks", "sessions"}:  # see NOT_GENERATED in accepted.py
@@ -37,6 +42,8 @@ def choose_features(seed: int, required: set[str], excluded: set[str]) -> set[st
         features |= {"file"}
         if "temp" in features:  # see NOT_GENERATED
             features -= {"foreign-keys"}
+    else:
+        features -= {"unfinished"}
     return features
 
 
@@ -154,6 +161,12 @@ class Program(Ddl):
                 calls = f".blob read:0:0{self.blobs.calls(handle)}"
         self.emit(calls + " close")
 
+    def write_beside_unfinished_statements(self) -> None:
+        episodes = Episodes(self.data, self.schemas)
+        self.emit(".switch", "ROLLBACK", *episodes.create_tables())
+        for _ in range(EPISODES):
+            self.emit(*episodes.generate())
+
     def generate(self) -> list[str]:
         """The first item is the path of the database, and the others are steps."""
         self.steps = ["main.db" if self.has_file else ":memory:"]
@@ -186,6 +199,8 @@ class Program(Ddl):
             else:
                 self.write(self.pick(forms))
         self.emit("COMMIT", "ROLLBACK", ".state")
+        if "unfinished" in self.features:
+            self.write_beside_unfinished_statements()
         if self.has_file:
             self.emit(".reopen")
             self.set_up_connection()

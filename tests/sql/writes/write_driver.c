@@ -40,6 +40,7 @@ sqlite3_stmt *driver_prepare(struct connection *c, const char *sql)
 static void close_connection(struct connection *c)
 {
     (void)blobs_close(c);
+    unfinished_end(c, true);
     if (c->session) sqlite3session_delete(c->session);
     for (int i = 0; i < CACHE_SLOTS; i++) sqlite3_finalize(c->cache[i]);
     sqlite3_rollback_hook(c->db, NULL, NULL);
@@ -161,6 +162,12 @@ static void run_directive(struct program *p, char *line)
         events_apply(c, line);
     } else if (strcmp(name, ".blob") == 0) {
         blobs_run(c, line);
+    } else if (strcmp(name, ".hold") == 0 && line) {
+        unfinished_start_query(c, line);
+    } else if (strcmp(name, ".hold-blob") == 0 && line) {
+        unfinished_open_blob(c, line);
+    } else if (strcmp(name, ".finish") == 0) {
+        unfinished_end(c, line != NULL);
     } else if (strcmp(name, ".state") != 0) {
         driver_fail("unknown directive", name);
     }
@@ -180,7 +187,9 @@ static void run_step(struct program *p, char *line)
     if (p->current->blob && sqlite3_get_autocommit(p->current->db)) (void)blobs_close(p->current);
     printf("autocommit\t%d\nlast_insert_rowid\t%lld\n", sqlite3_get_autocommit(p->current->db),
            (long long)sqlite3_last_insert_rowid(p->current->db));
-    if (prints_state || !p->reads_seldom) {
+    if (!p->current->unfinished_count && sqlite3_get_autocommit(p->current->db))
+        p->current->has_old_snapshot = false;
+    if (!p->current->has_old_snapshot && (prints_state || !p->reads_seldom)) {
         print_state(p->current, !p->schema_is_known);
         p->schema_is_known = true;
     }

@@ -9,10 +9,17 @@
 #define SDB_TESTS_SQL_WRITES_WRITE_DRIVER_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 #include "sql-lite-frontend/sqlite3/session/abi_session.h"
 
-enum { CACHE_SLOTS = 256 };
+enum { CACHE_SLOTS = 256, UNFINISHED_MAX = 32 };
+
+/* At most one of the two is set. */
+struct unfinished {
+    sqlite3_stmt *stmt;
+    sqlite3_blob *blob;
+};
 
 struct connection {
     sqlite3 *db;
@@ -20,6 +27,9 @@ struct connection {
     sqlite3_session *session;         /* NULL unless changes are being recorded */
     sqlite3_blob *blob;               /* NULL unless a handle is open */
     bool vetoes_commit;               /* the commit hook refuses to commit the next statement */
+    struct unfinished unfinished[UNFINISHED_MAX]; /* the oldest first */
+    size_t unfinished_count;
+    bool has_old_snapshot; /* in SQLite, because of those; the state is then not printed */
 };
 
 /* Ends the driver with a message. For faults in its input, and for lack of memory. */
@@ -52,5 +62,11 @@ void events_apply(struct connection *c, char *changesets);
 void blobs_run(struct connection *c, char *calls);
 /* Closes the handle, if there is one. */
 int blobs_close(struct connection *c);
+
+/* These print their status. The query takes one step, and the handle is read-only. */
+void unfinished_start_query(struct connection *c, const char *sql);
+void unfinished_open_blob(struct connection *c, char *place);
+/* Ends the oldest of them, if any, or all. */
+void unfinished_end(struct connection *c, bool ends_all);
 
 #endif

@@ -112,7 +112,7 @@ static sdb_status run_statements(struct sql_attempt *attempt)
     for (size_t size = 1; status == SDB_OK && size && *text;) {
         sdb_stmt *stmt;
 
-        status = sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, &size);
+        status = sdb_stmt_prepare_untrusted(sql, text, SDB_SQL_WHOLE, &stmt, &size);
         if (status != SDB_OK) break;
         if (stmt) status = run_statement(attempt, stmt);
         sdb_stmt_free(stmt);

@@ -14,6 +14,7 @@
 #include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/files/import/file_source.h"
 #include "sql-lite-frontend/models/cypher/plan/cypher_generator.h"
+#include "sql-lite-frontend/schema/file_access.h"
 
 struct csv_load {
     struct cy_generator generator;
@@ -69,10 +70,9 @@ static sdb_status csv_authorize(const struct cy_eval *e, const char *path)
     const struct sdb_sql *sql = e->context->run->sql;
     const sdb_access questions[] = {{SDB_CALL, NULL, "read_csv", NULL, NULL},
                                     {SDB_ATTACH, path, NULL, NULL, NULL}};
+    const char *obstacle = sdb__file_access_obstacle(sql);
 
-    if (!sdb__file_access_is_allowed(sql))
-        return CY_FAIL(e, CY_E_DENIED, "LOAD CSV is disabled, because this connection restricts "
-                       "access to other files");
+    if (obstacle) return CY_FAIL(e, CY_E_DENIED, "LOAD CSV is disabled, because %s", obstacle);
     for (size_t i = 0; sql->guard.fn && i < 2; i++)
         if (sql->guard.fn(sql->guard.context, &questions[i]) != SDB_ALLOW)
             return CY_FAIL(e, CY_E_DENIED, "not authorized to read %.200s", path);

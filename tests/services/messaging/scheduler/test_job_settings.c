@@ -343,6 +343,21 @@ START_TEST(schema_is_untrusted_if_either_connection_says_so)
 }
 END_TEST
 
+static sdb_status define_direct_only(void *name, sdb_sql *connection)
+{
+    return sdb_sql_define(connection, &(sdb_function){sizeof(sdb_function), name, 1,
+                                                      SDB_FUNCTION_DIRECT_ONLY,
+                                                      .each = give_seven});
+}
+
+START_TEST(a_job_is_stored_sql)
+{
+    schedule("INSERT INTO log VALUES (seven(1))");
+    work(_i ? define_direct_only : define_and_distrust, "seven");
+    ck_assert_ptr_nonnull(strstr(ask("SELECT error FROM job_list('j')"), "unsafe use of seven"));
+}
+END_TEST
+
 static const struct {
     const char *function, *setup, *job_sql, *reason;
 } needs[] = {
@@ -425,6 +440,7 @@ int main(void)
     tcase_add_test(all, scheduling_again_drops_a_removed_setting);
     tcase_add_test(all, settings_of_another_definition_are_ignored);
     tcase_add_test(all, settings_give_no_rights);
+    tcase_add_loop_test(all, a_job_is_stored_sql, 0, 2);
     tcase_add_loop_test(all, schema_is_untrusted_if_either_connection_says_so, 0, 2);
     tcase_add_loop_test(all, job_waits_for_a_runner_that_has_its_function, 0,
                         sizeof needs / sizeof *needs);
