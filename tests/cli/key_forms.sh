@@ -65,9 +65,14 @@ t|0x74657874
 is "$("$sdb" kv get --counter t.sdb c n)" -5 "also in sdb kv"
 
 # ---- the default keyspace -----------------------------------------------------------------------
-like "$(shell 'use h' 'put j {"a": 1}')" "*created the keyspace 'j' instead of using 'h'*" \
-    "put says that it has created another keyspace"
-like "$(shell 'use h' 'merge m n add 1')" "*created the keyspace 'm'*" "so does merge"
+like "$(shell 'use h' 'put name Ann Lee')" "*no such keyspace: name*quote the value*" \
+    "put does not take a key for a new keyspace"
+like "$(shell 'use h' 'merge m n add 1')" "*no such keyspace: m*'create m'*" "nor does merge"
+like "$(shell 'scan name'; shell 'scan m')" "*name*keyspace*m*" "and neither is created"
+like "$(shell 'use h' 'put c {"a": 1}')" '*the key {"a": looks like*quote*' \
+    "the start of a JSON value is not taken for a key"
+is "$(shell "put c '[' 1" "get c '['" 'use c' 'put [ 2' 'get [')" "1
+2" "unless it is quoted, or cannot be a value"
 is "$(shell 'put first k v' 'use h' 'put first k v' 'put k v')" "" "other puts print nothing"
 
 # ---- a terminal ---------------------------------------------------------------------------------

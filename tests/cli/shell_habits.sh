@@ -102,8 +102,10 @@ done
 run "$sdb" :memory: "CREATE TABLE serial(serial TEXT, n SERIAL DEFAULT 1);
     CREATE TABLE g(id SERIAL PRIMARY KEY, at geometry(Point))"
 is "$status:$err" 0: "a column that gets a value, or is only named serial, does not"
-run "$sdb" :memory: 'put s k v;' "put s quoted 'v;'" 'get s k'
-like "$status:$out:$err" "0:v;:sdb: warning: put takes the final semicolon*keep it" \
-    "a data command keeps a final semicolon, and warns of it"
-is "$(echo "$err" | grep -c warning)" 1 "but not of a quoted one"
+run "$sdb" semicolon.sdb "put s k 'v;'" 'put s k w;'
+like "$status:$err" "[12]:*put takes no final semicolon*keep it*" \
+    "a data command refuses a final semicolon"
+is "$("$sdb" semicolon.sdb 'get s k')" "v;" "but keeps a quoted one"
+"$sdb" semicolon.sdb put s '[' 'a;'
+is "$("$sdb" semicolon.sdb get s '[')" "a;" "arguments of the program count as quoted"
 done_testing

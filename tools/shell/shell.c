@@ -99,11 +99,12 @@ static int unknown_command(const struct shell *shell, const char *name)
 }
 
 /* SQL ends with a semicolon, so one after a data command is probably not meant as data. */
-static void warn_of_semicolon(const char *command, const struct word *last)
+static int refuse_semicolon(const struct tool *tool, const char *command, const struct word *last)
 {
-    if (command[0] != '.' && !last->quoted && last->size && last->text[last->size - 1] == ';')
-        tool_note("sdb: warning: %s takes the final semicolon as part of its argument; leave it "
-                  "out, or quote the argument to keep it", command);
+    if (command[0] == '.' || last->quoted || !last->size || last->text[last->size - 1] != ';')
+        return STATUS_DONE;
+    return tool_misuse(tool, "%s takes no final semicolon; leave it out, or quote the argument to "
+                       "keep it", command);
 }
 
 /* Runs one command. STATUS_… or STATUS_NOT_FOUND. */
@@ -121,8 +122,8 @@ static int run_words(struct shell *shell, const struct word *words, size_t count
     if (open_deferred(shell, command->command.name)) return STATUS_FAILED;
     shell->tool->command = command->command.name;
     done = args_parse(shell->tool, &command->command, words + 1, count - 1, &args);
-    if (!done && args.count)
-        warn_of_semicolon(command->command.name, &args.operand[args.count - 1]);
+    if (!done && !shell->runs_argv)
+        done = refuse_semicolon(shell->tool, command->command.name, &words[count - 1]);
     if (!done && args_has(&args, OPTION_HELP))
         args_help(&command->command, "", stdout);
     else if (!done && !(backend && backend->take_command(shell, &args, &done)))
@@ -477,6 +478,7 @@ int shell_once(struct tool *tool, const char *path, const char *startup, const s
     if (done) return done;
     done = begin(&shell, tool, path, false);
     if (!done) done = run_startup(&shell, startup);
+    shell.runs_argv = !lines && *words->text != '.'; /* .read has words of its own */
     if (!done && !lines) done = run_words(&shell, words, count);
     for (size_t i = 0; lines && i < count && !done && !shell.leave; i++)
         done = run_line(tool, &shell, &words[i]);

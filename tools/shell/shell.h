@@ -60,6 +60,7 @@ struct shell {
     bool expert; /* the next one does not run: .expert */
     bool bail; /* a script ends at its first error */
     bool interactive;
+    bool runs_argv; /* the words are arguments of the program, so their quotes are gone */
     bool in_sql; /* what is typed goes on with a statement */
     bool leave;
     int exit_status; /* of .exit N */

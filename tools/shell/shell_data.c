@@ -73,8 +73,8 @@ static int take_bytes(struct shell *shell, const struct args *args, enum shell_o
 
     if (form == DATA_PLAIN) {
         if (shell->interactive && !word->quoted && data_has_hex_prefix(word))
-            tool_note("sdb: warning: %.40s is text here; for bytes, add --hex or write x'%.38s'",
-                      word->text, word->text + 2);
+            return tool_misuse(shell->tool, "%.40s is ambiguous; quote it for text, or write "
+                               "x'%.38s' or add --hex for bytes", word->text, word->text + 2);
         *out_bytes = slice_of(word);
         return STATUS_DONE;
     }
@@ -116,22 +116,36 @@ static void end_reading(const struct shell *shell, sdb_txn *txn)
 
 /* ---- entries ------------------------------------------------------------------------------ */
 
+static bool leaves_bracket_open(const struct word *word)
+{
+    ptrdiff_t open = 0;
+
+    for (size_t i = 0; i < word->size && !word->quoted; i++)
+        open += (word->text[i] == '{' || word->text[i] == '[') -
+                (word->text[i] == '}' || word->text[i] == ']');
+    return open > 0;
+}
+
 /*
- * Opens a keyspace, and creates it unless the transaction only reads. After `use`, a new one is
- * reported, because an unquoted space in the value turns the key into a keyspace name.
+ * Opens a keyspace, and creates it unless the transaction only reads. An unquoted space in a value
+ * turns the key into a keyspace name, and the start of the value into the key. So after `use`, it
+ * creates no other keyspace.
  */
-static int open_target(const struct shell *shell, const char *name, sdb_keyspace **out_keyspace)
+static int open_target(const struct shell *shell, const char *name, const struct word *key,
+                       sdb_keyspace **out_keyspace)
 {
     sdb_status status;
 
+    if (name != shell->use && !shell->runs_argv && leaves_bracket_open(key))
+        return tool_misuse(shell->tool, "the key %.60s looks like the start of a value; quote a "
+                           "value that has spaces, or else the key", key->text);
     if (data_check_local(shell->tool, shell->db, name)) return STATUS_FAILED;
     status = sdb_keyspace_open(shell->db, name, SDB_KEYSPACE_MUST_EXIST, out_keyspace);
     if (status != SDB_NOTFOUND || (shell->txn && shell->txn_reads)) return answer(shell, status);
-    status = sdb_keyspace_open(shell->db, name, 0, out_keyspace);
-    if (status == SDB_OK && shell->use[0] && strcmp(name, shell->use) != 0)
-        tool_note("sdb: warning: created the keyspace '%s' instead of using '%s'; if that is the "
-                  "key, quote the value", name, shell->use);
-    return answer(shell, status);
+    if (shell->use[0] && strcmp(name, shell->use) != 0)
+        return tool_misuse(shell->tool, "no such keyspace: %s; if that is a key of %s, quote the "
+                           "value, or else run 'create %s' first", name, shell->use, name);
+    return answer(shell, sdb_keyspace_open(shell->db, name, 0, out_keyspace));
 }
 
 static int run_put(struct shell *shell, const struct args *args)
@@ -146,7 +160,7 @@ static int run_put(struct shell *shell, const struct args *args)
     if (!done) done = take_bytes(shell, args, OPERAND_KEY, &first[0], &key);
     if (!done) done = take_bytes(shell, args, OPERAND_VALUE, &first[1], &value);
     if (!done) done = lifetime_option(shell->tool, args, &ttl_ms);
-    if (!done) done = open_target(shell, name, &keyspace);
+    if (!done) done = open_target(shell, name, first, &keyspace);
     if (done) return done;
     return answer(shell, lifetime_put(shell->txn, keyspace, key, value, args, ttl_ms));
 }
@@ -162,7 +176,7 @@ static int run_merge(struct shell *shell, const struct args *args)
     if (!done && !data_merge_operator(shell->tool, first[1].text)) done = STATUS_MISUSED;
     if (!done) done = take_bytes(shell, args, OPERAND_KEY, &first[0], &key);
     if (!done) done = take_bytes(shell, args, OPERAND_VALUE, &first[2], &operand);
-    if (!done) done = open_target(shell, name, &keyspace);
+    if (!done) done = open_target(shell, name, first, &keyspace);
     return done ? done : data_merge(shell->tool, shell->txn, keyspace, key, first[1].text, operand,
                                     !args_has(args, OPTION_HEX));
 }
