@@ -12,8 +12,8 @@
  * Tables are created and queried with SQL (sdb/sql.h).
  *
  * Transactions. Each write is one INSERT on the connection: it joins the open transaction, or else
- * commits by itself, and it changes nothing if it fails. Appends do not conflict with each other,
- * unless the table rejects duplicates. Rows may come in any order.
+ * commits by itself, and it changes nothing if it fails. Appends of the same row conflict, unless
+ * the table's option `duplicates` merges them. Rows may come in any order.
  *
  * Threads. A call uses the connection, which is for one thread at a time.
  *
@@ -48,7 +48,8 @@ typedef struct sdb_series_column {
 
 /*
  * Inserts `row_count` rows. Columns that are not given get their default, but it is fastest to give
- * all. SDB_INVALID: there is no such table or column, or an argument is NULL.
+ * all. SDB_INVALID: there is no such table or column, or an argument is NULL. SDB_CONSTRAINT: a row
+ * is a duplicate that the table does not merge, or too old for the table and all its rollups.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_series_append(sdb_sql *sql, const char *table,
                                                   const sdb_series_column *columns,
@@ -92,7 +93,7 @@ typedef struct sdb_series_result {
     size_t size;              /* sizeof(sdb_series_result), set by the caller */
     uint64_t rows, values;    /* that were inserted */
     uint64_t tables;          /* that got rows */
-    uint64_t expired_rows;    /* of `rows`: those that are older than their table's retention */
+    uint64_t expired_rows;    /* of `rows`: those that only rollups keep */
     uint64_t skipped_lines;   /* by SDB_IMPORT_KEEP_GOING */
     uint64_t skipped_strings; /* by SDB_SERIES_SKIP_STRINGS */
 } sdb_series_result;
@@ -102,7 +103,8 @@ typedef struct sdb_series_result {
  * table, a tag a TEXT column, and a field a REAL, INTEGER, BOOLEAN or STRING column. Missing tables
  * and columns are created. `options` and `out_result` may be NULL.
  *
- * SDB_INVALID: a line is malformed, or does not fit its table; the message has its number.
+ * SDB_INVALID: a line is malformed, expired, or does not fit its table; the message has its number.
+ * SDB_CONSTRAINT: a line would change a value, in a table that does not merge duplicates.
  * SDB_LIMIT: there are too many measurements, or a table would have too many columns.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_series_write_lines(sdb_sql *sql, const char *text, size_t size,

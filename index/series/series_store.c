@@ -118,6 +118,15 @@ int64_t sdb__series_cutoff(const struct series_view *view, const struct series_l
     return level->id ? cutoff : time_later(cutoff, view->progress.horizon);
 }
 
+int64_t sdb__series_oldest_kept(const struct series_view *view)
+{
+    int64_t oldest = TIME_MAX;
+
+    for (unsigned i = 0; i < view->config.level_count; i++)
+        oldest = time_earlier(oldest, sdb__series_cutoff(view, &view->config.levels[i]));
+    return oldest;
+}
+
 /* ---- the state of compaction -------------------------------------------------------------- */
 
 sdb_status sdb__series_put_progress(const struct series_view *view, sdb_slice position)

@@ -77,6 +77,8 @@ const struct series_level *sdb__series_rollup(const struct series_config *config
 int64_t sdb__series_partition(const struct series_config *config, const struct series_level *level);
 /* Rows of the level before this time have expired. It is the start of a partition, or TIME_MIN. */
 int64_t sdb__series_cutoff(const struct series_view *view, const struct series_level *level);
+/* Neither the table nor a rollup keeps a row before this time. */
+int64_t sdb__series_oldest_kept(const struct series_view *view);
 
 /* Appends a metric. The caller checks the limit, towards which dropped ones count. */
 static inline void series_add_metric(struct series_config *config, enum metric_kind kind)
@@ -128,7 +130,7 @@ enum series_prefix {
     PREFIX_PROGRESS = 'B',
     PREFIX_CHUNK = 'C',   /* level, partition, series id, last time */
     PREFIX_ID = 'I',      /* series id; the value is the series key */
-    PREFIX_LOCK = 'L',    /* series key, time; never stored */
+    PREFIX_LOCK = 'L',    /* series_locks.c, series_aliases.c; never stored */
     PREFIX_PENDING = 'P', /* series key, level, id, first time, last time, row count */
     PREFIX_SERIES = 'S',  /* series key; the value is its id and its time range */
     PREFIX_TAG = 'T',     /* tag, value, series id */

@@ -11,22 +11,17 @@
 #include <assert.h>
 
 #include "engine/base/status.h"
-#include "index/series/series_reader.h"
+#include "index/series/series_locks.h"
+#include "index/series/series_lookup.h"
+#include "index/series/series_summary.h"
 
-enum { BUFFER_BYTES = 8 * 1024 * 1024, TABLE_ENTRY_BYTES = 48, SEARCH_ROWS_MAX = 4096 };
+enum { BUFFER_BYTES = 8 * 1024 * 1024, TABLE_ENTRY_BYTES = 48 };
 enum { LEAF_ROWS_MIN = 64 };
-
-struct buffered_series {
-    struct buffered_series *next;
-    size_t start, count;   /* its rows in the order of a flush */
-    int64_t first, last;   /* no buffered row is outside these */
-    int64_t stored_last;   /* no stored row is later; INT64_MAX: unknown */
-    size_t key_size;
-    uint8_t key[];
-};
 
 static void buffer_free(const sdb_allocator *allocator, struct series_buffer *b)
 {
+    sdb__series_forget_stored(allocator, b);
+    sdb_table_free(b->row_index);
     sdb_table_free(b->index);
     sdb__arena_done(&b->arena);
     sdb__mem_free(allocator, b->rows);
@@ -72,6 +67,11 @@ void sdb__series_writer_rollback(struct series_writer *w)
     if (w->is_saved) w->buffer = w->saved;
     w->saved = (struct series_buffer){.arena.allocator = w->allocator};
     w->buffer.count = w->mark;
+    if (w->buffer.indexed_count > w->mark) {
+        sdb_table_free(w->buffer.row_index);
+        w->buffer.row_index = NULL;
+        w->buffer.indexed_count = 0;
+    }
     w->is_marked = w->is_saved = false;
 }
 
@@ -89,7 +89,7 @@ static sdb_status find_series(struct series_writer *w, sdb_slice key, struct buf
         s = sdb__arena_alloc(&b->arena, sizeof *s + key.size);
         if (!s) return SDB_NOMEM;
         *s = (struct buffered_series){.next = b->series, .first = TIME_MAX, .last = TIME_MIN,
-                                      .stored_last = INT64_MAX, .key_size = key.size};
+                                      .key_size = key.size};
         memcpy(s->key, key.data, key.size);
         TRY(sdb_table_put(b->index, key, s, NULL));
         b->series = s;
@@ -127,6 +127,33 @@ static bool is_full(const struct series_writer *w)
                b->series_count * TABLE_ENTRY_BYTES + b->texts.size >= BUFFER_BYTES;
 }
 
+sdb_status sdb__series_writer_use(struct series_writer *w, sdb_txn *txn, sdb_slice series,
+                                  struct buffered_series **out)
+{
+    if (is_full(w)) TRY(sdb__series_flush(w, txn));
+    return find_series(w, series, out);
+}
+
+sdb_status sdb__series_writer_view(struct series_writer *w, sdb_txn *txn,
+                                   const struct series_view **out)
+{
+    struct series_buffer *b = &w->buffer;
+
+    if (!b->view) {
+        struct series_view *view = sdb__arena_alloc(&b->arena, sizeof *view);
+
+        if (!view) return SDB_NOMEM;
+        TRY(sdb__series_view(w->model, txn, view));
+        if (view->config.metric_count != w->metric_count)
+            return sdb__series_corrupt("its settings do not match its columns");
+        b->view = view;
+        b->oldest_kept = sdb__series_oldest_kept(view);
+    }
+    assert(b->view->txn == txn);
+    *out = b->view;
+    return SDB_OK;
+}
+
 sdb_status sdb__series_write(struct series_writer *w, sdb_txn *txn, sdb_slice series, int64_t time,
                              enum series_op op, const union series_cell *cells,
                              const uint8_t *nulls)
@@ -137,16 +164,15 @@ sdb_status sdb__series_write(struct series_writer *w, sdb_txn *txn, sdb_slice se
 
     if (!time_is_valid(time))
         return FAIL(SDB_CONSTRAINT, "a time is out of range; a series holds " TIME_RANGE_TEXT);
-    if (is_full(w)) TRY(sdb__series_flush(w, txn));
+    TRY(sdb__series_writer_use(w, txn, series, &s));
     if (b->count == b->capacity) TRY(grow(w));
-    TRY(find_series(w, series, &s));
     s->first = time_earlier(s->first, time);
     s->last = time_later(s->last, time);
     for (size_t m = 0, at = b->count * width; m < width; m++, at++) {
         b->nulls[at] = !nulls || nulls[m];
         b->cells[at].i = nulls && !nulls[m] ? cells[m].i : 0;
     }
-    b->rows[b->count++] = (struct buffered_row){time, s, (uint8_t)op};
+    b->rows[b->count++] = (struct buffered_row){.time = time, .series = s, .op = (uint8_t)op};
     return SDB_OK;
 }
 
@@ -282,6 +308,8 @@ static sdb_status flush_series(struct series_writer *w, struct flush *f,
 {
     const struct series_level *raw = f->view.config.levels;
     const sdb_slice key = {s->key, s->key_size};
+    const int64_t cutoff =
+        w->buffer.restores ? f->view.progress.horizon : sdb__series_cutoff(&f->view, raw);
     size_t expired;
 
     sdb__series_rows_reset(&f->rows, w->metric_count);
@@ -291,8 +319,11 @@ static sdb_status flush_series(struct series_writer *w, struct flush *f,
         if (f->view.config.kinds[m] == METRIC_STRING)
             TRY(sdb__series_adopt_strings(&f->rows, &w->buffer.texts, m, 0, s->count));
     TRY(sdb__series_rows_sort(&f->rows));
-    expired = sdb__series_rows_after(&f->rows, 0, sdb__series_cutoff(&f->view, raw) - 1);
+    expired = sdb__series_rows_after(&f->rows, 0, cutoff - 1);
     if (expired) TRY(roll_up_expired(f, key, expired));
+    if (s->is_claimed)
+        TRY(sdb__series_lock_times(f->view.txn, w->model->keyspace, key, f->rows.times + expired,
+                                   f->rows.count - expired));
     return sdb__series_put_pending(&f->view, key, raw, &f->rows, expired, &f->weight);
 }
 
@@ -320,68 +351,4 @@ sdb_status sdb__series_flush(struct series_writer *w, sdb_txn *txn)
     sdb__series_rows_done(&f.rollup);
     if (status == SDB_OK) sdb__series_writer_discard(w);
     return status;
-}
-
-/* ---- changes that read -------------------------------------------------------------------- */
-
-sdb_status sdb__series_lock_row(struct series_writer *w, sdb_txn *txn, sdb_slice series,
-                                int64_t time)
-{
-    struct store_key k;
-
-    key_begin(&k, PREFIX_LOCK, series);
-    key_add_time(&k, time);
-    return sdb__model_lock_key(txn, w->model->keyspace, key_slice(&k));
-}
-
-/* Finds the time of the first stored row from `time` on, or INT64_MAX. */
-static sdb_status first_stored(struct series_writer *w, sdb_txn *txn, sdb_slice key, int64_t time,
-                               int64_t *out_time)
-{
-    struct series_reader r = {0};
-    struct series_ref series;
-    struct series_view view;
-    sdb_status status;
-
-    TRY(sdb__series_view(w->model, txn, &view));
-    TRY(sdb__series_find(&view, key, &series));
-    status = sdb__series_reader_open(&r, &view, NULL, 0);
-    if (status == SDB_OK)
-        status = sdb__series_reader_start(
-            &r, &series, view.config.levels,
-            time_later(time, sdb__series_cutoff(&view, view.config.levels)), TIME_MAX);
-    while (status == SDB_OK && r.from == r.to) {
-        status = sdb__series_reader_next(&r);
-        if (status == SDB_OK) status = sdb__series_reader_load(&r, NULL);
-    }
-    *out_time = status == SDB_OK ? r.rows.times[r.from] : INT64_MAX;
-    sdb__series_reader_done(&r);
-    return status == SDB_END ? SDB_OK : status;
-}
-
-sdb_status sdb__series_row_exists(struct series_writer *w, sdb_txn *txn, sdb_slice series,
-                                  int64_t time, bool *out_exists)
-{
-    const struct series_buffer *b = &w->buffer;
-    struct buffered_series *s;
-    int64_t found;
-
-    *out_exists = false;
-    if (!time_is_valid(time)) return SDB_OK;
-    if (is_full(w)) TRY(sdb__series_flush(w, txn));
-    TRY(find_series(w, series, &s));
-    if (time >= s->first && time <= s->last && b->count > SEARCH_ROWS_MAX) {
-        TRY(sdb__series_flush(w, txn));
-        TRY(find_series(w, series, &s));
-    }
-    for (size_t i = time >= s->first && time <= s->last ? b->count : 0; i-- > 0;)
-        if (b->rows[i].series == s && b->rows[i].time == time) {
-            *out_exists = b->rows[i].op != SERIES_DELETE;
-            return SDB_OK;
-        }
-    if (time > s->stored_last) return SDB_OK;
-    TRY(first_stored(w, txn, series, time, &found));
-    if (found == INT64_MAX) s->stored_last = time - 1;
-    *out_exists = found == time;
-    return SDB_OK;
 }

@@ -2,9 +2,9 @@
 /*
  * series_writer.h: the write buffer of a transaction.
  *
- * Changes are blind: nothing is read, and a flush writes only keys of its own. So appends never
+ * Changes are blind: nothing is read, and a flush writes only keys of its own. So they do not
  * conflict, even on the same row, where the duplicate policy decides. A change that depends on
- * what it has read must also call sdb__series_lock_row().
+ * what it has read (series_lookup.h) must also lock its row (series_locks.h), or claim it.
  */
 #ifndef SDB_INDEX_SERIES_SERIES_WRITER_H
 #define SDB_INDEX_SERIES_SERIES_WRITER_H
@@ -12,6 +12,16 @@
 #include <sdb/table.h>
 
 #include "index/series/series_store.h"
+
+struct buffered_series {
+    struct buffered_series *next;
+    size_t start, count;         /* its rows in the order of a flush */
+    int64_t first, last;         /* no buffered row is outside these */
+    struct stored_cache *stored; /* of series_lookup.c; may be NULL */
+    bool is_claimed;             /* the flush locks its rows */
+    size_t key_size;
+    uint8_t key[];
+};
 
 /* Changes in the order of arrival, each with `metric_count` cells and NULL flags. */
 struct series_buffer {
@@ -22,12 +32,21 @@ struct series_buffer {
     struct buffered_row {
         int64_t time;
         struct buffered_series *series;
+        uint32_t previous; /* once indexed: 1 + the previous change of the same row, or 0 */
         uint8_t op;
     } *rows;
     union series_cell *cells;
     uint8_t *nulls;
     struct buffer texts; /* of the strings */
     size_t count, capacity;
+    const struct series_view *view; /* NULL until sdb__series_writer_view() */
+    int64_t oldest_kept;            /* sdb__series_oldest_kept() of that view */
+    /* Expired rows from the horizon on are stored, as if they had been written in time. */
+    bool restores;
+    /* Of series_lookup.c. */
+    sdb_table *row_index; /* series and time to 1 + the last of the first `indexed_count` rows */
+    size_t indexed_count, stored_bytes;
+    bool caches_values;
 };
 
 struct series_writer {
@@ -46,6 +65,13 @@ void sdb__series_writer_init(struct series_writer *w, const sdb_allocator *alloc
 /* Drops all changes and frees the memory. The writer stays usable. */
 void sdb__series_writer_discard(struct series_writer *w);
 
+/* The table's settings, which stay valid until the next flush. */
+SDB_MUST_USE sdb_status sdb__series_writer_view(struct series_writer *w, sdb_txn *txn,
+                                                const struct series_view **out);
+/* Finds or adds a series in the buffer, after flushing if that is full. */
+SDB_MUST_USE sdb_status sdb__series_writer_use(struct series_writer *w, sdb_txn *txn,
+                                               sdb_slice series, struct buffered_series **out);
+
 /*
  * Buffers a change, after flushing if the buffer is full. `cells` and `nulls` have an entry for
  * each metric, or are NULL for a deletion. SDB_CONSTRAINT: the time is out of range.
@@ -53,6 +79,11 @@ void sdb__series_writer_discard(struct series_writer *w);
 SDB_MUST_USE sdb_status sdb__series_write(struct series_writer *w, sdb_txn *txn, sdb_slice series,
                                           int64_t time, enum series_op op,
                                           const union series_cell *cells, const uint8_t *nulls);
+/* Has the flush lock the row of the change that was buffered last, with sdb__series_lock_times. */
+static inline void series_claim_last(struct series_writer *w)
+{
+    w->buffer.rows[w->buffer.count - 1].series->is_claimed = true;
+}
 /* Sets a metric of the change that was buffered last. */
 SDB_MUST_USE sdb_status sdb__series_write_string(struct series_writer *w, unsigned metric,
                                                  sdb_slice text);
@@ -63,13 +94,6 @@ SDB_MUST_USE sdb_status sdb__series_flush(struct series_writer *w, sdb_txn *txn)
 void sdb__series_writer_mark(struct series_writer *w);
 void sdb__series_writer_rollback(struct series_writer *w);
 void sdb__series_writer_release(struct series_writer *w);
-
-/* Does a row exist, in storage or in the buffer? This may flush. */
-SDB_MUST_USE sdb_status sdb__series_row_exists(struct series_writer *w, sdb_txn *txn,
-                                               sdb_slice series, int64_t time, bool *out_exists);
-/* Makes the transaction conflict with others that lock the same row. */
-SDB_MUST_USE sdb_status sdb__series_lock_row(struct series_writer *w, sdb_txn *txn,
-                                             sdb_slice series, int64_t time);
 
 /* Writes sorted changes of a level as pending chunks, and adds their size to *weight. */
 SDB_MUST_USE sdb_status sdb__series_put_pending(const struct series_view *view, sdb_slice series,

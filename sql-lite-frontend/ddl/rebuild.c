@@ -297,7 +297,7 @@ static sdb_status copy_rows(const struct rebuild *r)
     sdb__text_add(&t, " AS ");
     sdb__text_name(&t, r->old->name);
     TRY(run_text(r->stmt, &t));
-    /* A series table replaces a row with the same tags and time. */
+    /* A series table may merge rows with the same tags and time. */
     t = new_text(r->stmt, "SELECT 1 FROM (SELECT count(*) AS n FROM ");
     sdb__text_place(&t, r->old->schema, SCRATCH);
     sdb__text_add(&t, ") WHERE n > (SELECT count(*) FROM ");

@@ -210,6 +210,11 @@ bool sdb__bulk_is_for(const struct bulk_run *bulk, const struct changer *changer
     return bulk->stmt->changer == changer;
 }
 
+unsigned sdb__bulk_engine_mode(const struct sdb_sql *sql)
+{
+    return sql->bulk ? sql->bulk->insert->engine_mode : 0;
+}
+
 sdb_status sdb__bulk_run(struct bulk_run *bulk, struct changer *changer)
 {
     const struct bulk_insert *insert = bulk->insert;
@@ -219,7 +224,8 @@ sdb_status sdb__bulk_run(struct bulk_run *bulk, struct changer *changer)
     unsigned count;
 
     /* SDB_CONFLICT would have the statement tried yet again. */
-    if (bulk->tries++) return SDB_BUSY;
+    if (insert->rewind) insert->rewind(insert->context);
+    else if (bulk->tries++) return SDB_BUSY;
     TRY(allocate_batch(bulk, insert->column_count));
     while ((status = insert->next(insert->context, &columns, &count)) == SDB_OK) {
         TRY(run_check(changer->writer->eval.run));

@@ -23,10 +23,14 @@ struct bulk_insert {
      */
     sdb_status (*next)(void *context, const struct vector **out_columns, unsigned *out_count);
     void *context;
+    /* Makes `next` start again. Without it, a write conflict is not retried. */
+    void (*rewind)(void *context);
+    unsigned engine_mode; /* its meaning is up to the table's engine; 0: an ordinary INSERT */
 };
 
-/* The rows can be read only once, so a write conflict is not retried. */
 SDB_MUST_USE sdb_status sdb__bulk_insert(sdb_sql *sql, const struct bulk_insert *insert,
                                          uint64_t *out_rows);
+/* The `engine_mode` of the running bulk insert, or 0. */
+unsigned sdb__bulk_engine_mode(const sdb_sql *sql);
 
 #endif

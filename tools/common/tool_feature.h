@@ -78,9 +78,6 @@ struct tool_feature {
     const struct tool_language *language;
     enum value_form (*value_form)(const sdb_stmt *stmt, unsigned column);
     const struct tool_batcher *batcher;
-    /* If INSERT would silently merge rows, sets *out_message to what .import says of such a row. */
-    sdb_status (*find_merging)(sdb_sql *sql, const char *schema, const char *table,
-                               const char **out_message);
     /* Sets and releases tool->backend, for a shell whose first operand is an HTTP URL. */
     int (*open_backend)(struct tool *tool, const struct args *args);
     int (*close_backend)(struct tool *tool, int status);

@@ -25,7 +25,6 @@ struct load {
     sdb_reader *reader;
     sdb_stmt *insert;
     unsigned columns;
-    const char *merge_message; /* if the table would silently merge rows; otherwise NULL */
     uint64_t bad;
 };
 
@@ -98,7 +97,7 @@ static sdb_status prepare_insert(struct load *l)
     struct bytebuf text = {0};
     sdb_status status;
 
-    bytebuf_add_text(&text, l->merge_message ? "INSERT OR IGNORE INTO " : "INSERT INTO ");
+    bytebuf_add_text(&text, "INSERT INTO ");
     add_table_name(l, &text);
     for (unsigned i = 0; i < l->columns; i++) bytebuf_add_text(&text, i ? ",?" : " VALUES(?");
     bytebuf_add_text(&text, ")");
@@ -136,10 +135,9 @@ static void insert_row(void *context, const sdb_reader_row *row)
                      : sdb_stmt_bind_null(l->insert, i + 1);
     if (status == SDB_OK) status = sdb_stmt_step(l->insert);
     sdb_stmt_reset(l->insert);
-    if (status == SDB_END && (!l->merge_message || sdb_sql_changes(l->shell->sql))) return;
+    if (status == SDB_END) return;
     l->bad++;
-    tool_note("%s:%llu: INSERT failed: %s", l->path, (unsigned long long)row->line,
-              status == SDB_END ? l->merge_message : sdb_errmsg());
+    tool_note("%s:%llu: INSERT failed: %s", l->path, (unsigned long long)row->line, sdb_errmsg());
 }
 
 static sdb_status load_rows(struct load *l)
@@ -150,11 +148,8 @@ static sdb_status load_rows(struct load *l)
     void *batch = NULL;
     sdb_reader_row row;
 
-    EACH_TOOL_WITH(feature, find_merging)
-        if (l->columns && status == SDB_OK)
-            status = (*feature)->find_merging(sql, l->schema, l->table, &l->merge_message);
     EACH_TOOL_WITH(feature, batcher) {
-        if (batch || !l->columns || l->merge_message) break;
+        if (batch || !l->columns) break;
         batcher = (*feature)->batcher;
         batch = batcher->open(sql, l->schema, l->table, l->columns, insert_row, l);
     }

@@ -45,6 +45,7 @@ struct line_write {
     struct influx_bucket bucket;
     sdb_slice text;
     struct text_writer inflated;
+    uint64_t expired_points;
 };
 
 static sdb_status inflate_all(struct api_job *job, z_stream *stream, struct text_writer *out)
@@ -116,13 +117,15 @@ static sdb_status choose_table(void *context, sdb_slice *name)
 static sdb_status write_lines(struct api_job *job)
 {
     struct line_write *write = job->data;
-    const struct line_router router = {choose_table, &write->bucket, is_version_1(job)};
+    const bool is_influx = !job->request->route->reply.type;
+    const struct line_router router = {choose_table, &write->bucket, is_version_1(job), is_influx};
     sdb_series_result result = {.size = sizeof result};
 
     if (is_version_1(job)) TRY(sdb__influx_require_database(&write->bucket));
     TRY(sdb__series_route_lines(job->connection->sql, write->text.size ? write->text.data : "",
                                 write->text.size, &write->options, &router, &result));
-    if (!job->request->route->reply.type) return SDB_OK;
+    write->expired_points = result.skipped_lines;
+    if (is_influx) return SDB_OK;
     sdb__write_format(&job->out, "{\"rows\":%" PRIu64 ",\"values\":%" PRIu64 ",\"tables\":%" PRIu64
                       ",\"skipped_strings\":%" PRIu64, result.rows, result.values, result.tables,
                       result.skipped_strings);
@@ -145,7 +148,10 @@ static sdb_status step_write(struct api_job *job)
     TRY(read_body(job));
     TRY(sdb__influx_bucket_open(job, is_version_1(job), &write->bucket));
     TRY(sdb__api_job_transaction(job, false, write_lines));
-    return SDB_END;
+    if (!write->expired_points) return SDB_END;
+    job->http_status = is_version_1(job) ? 400 : 422;
+    return FAIL(SDB_INVALID, "partial write: points beyond retention policy dropped=%" PRIu64,
+                write->expired_points);
 }
 
 static void release_write(struct api_job *job)

@@ -7,7 +7,7 @@
  */
 #include <inttypes.h>
 #include <math.h>
-#include <sdb/series.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "engine/base/bytes.h"
@@ -17,8 +17,10 @@
 #include "index/series/series_store.h"
 #include "services/core/settings.h"
 #include "services/protocols/metrics/prometheus.h"
+#include "sql-lite-frontend/models/series/series_append.h"
 
 enum { SAMPLE_BATCH = 1024, WRITE_SERIES = 1, TABLE_NAME_MAX = 255, TAG_OVERHEAD = 5 };
+enum { REFUSAL_MAX = 340 };
 enum { LABELS_MAX = SERIES_KEY_MAX / 2 }; /* more would not fit as JSON */
 
 struct sample_batch {
@@ -37,6 +39,7 @@ struct remote_write {
     int64_t exemplars;
     const char *problem; /* the first, with the metric that has it */
     sdb_slice metric;
+    char refusal[REFUSAL_MAX];
 };
 
 /* ---- requests ----------------------------------------------------------------------------- */
@@ -119,26 +122,48 @@ static sdb_status need_sample_table(struct api_job *job, const char *table)
                                             NULL, NULL);
 }
 
-static sdb_status flush_samples(struct api_job *job, struct remote_write *w)
-{
-    struct sample_batch *b = w->batch;
-    const sdb_series_column columns[] = {{"time", SDB_SERIES_TIMES, b->times, NULL},
-                                         {"name", SDB_SERIES_TAGS, b->names, NULL},
-                                         {"labels", SDB_SERIES_TAGS, b->labels, NULL},
-                                         {"value", SDB_SERIES_REALS, b->values, NULL},
-                                         {"nan_bits", SDB_SERIES_INTEGERS, b->bits, b->is_number}};
-    const size_t count = b->count;
-
-    b->count = 0;
-    return count ? sdb_series_append(job->connection->sql, w->request.table, columns,
-                                     sizeof columns / sizeof *columns, count) : SDB_OK;
-}
-
 static void note_problem(struct remote_write *w, const char *problem, sdb_slice metric)
 {
     if (w->problem) return;
     w->problem = problem;
     w->metric = metric;
+}
+
+static sdb_status append_samples(struct api_job *job, const struct remote_write *w, size_t at,
+                                 size_t count)
+{
+    const struct sample_batch *b = w->batch;
+    const sdb_series_column columns[] = {
+        {"time", SDB_SERIES_TIMES, b->times + at, NULL},
+        {"name", SDB_SERIES_TAGS, b->names + at, NULL},
+        {"labels", SDB_SERIES_TAGS, b->labels + at, NULL},
+        {"value", SDB_SERIES_REALS, b->values + at, NULL},
+        {"nan_bits", SDB_SERIES_INTEGERS, b->bits + at, b->is_number + at}};
+
+    return sdb__series_append(job->connection->sql, w->request.table, columns,
+                              sizeof columns / sizeof *columns, count, REPEATS_IDENTICAL);
+}
+
+/* Leaves out the samples that have expired, or that contradict an earlier one. */
+static sdb_status flush_samples(struct api_job *job, struct remote_write *w)
+{
+    const size_t count = w->batch->count;
+    sdb_status status = count ? append_samples(job, w, 0, count) : SDB_OK;
+
+    w->batch->count = 0;
+    if (status != SDB_CONSTRAINT) return status;
+    for (size_t i = 0; i < count; i++) {
+        if (!sdb_sql_txn(job->connection->sql)) return SDB_CONSTRAINT; /* ON CONFLICT ROLLBACK */
+        status = append_samples(job, w, i, 1);
+        if (status != SDB_CONSTRAINT) {
+            TRY(status);
+        } else if (!w->problem) {
+            (void)snprintf(w->refusal, sizeof w->refusal, "a sample that was refused: %.300s",
+                           sdb_errmsg());
+            note_problem(w, w->refusal, w->batch->names[i]);
+        }
+    }
+    return SDB_OK;
 }
 
 /* Sets w->sorted. Senders should sort the labels, but Prometheus accepts any order. */
@@ -250,6 +275,7 @@ static sdb_status write_samples(struct api_job *job)
 
     w->batch->count = 0;
     w->exemplars = 0;
+    w->problem = NULL;
     TRY(need_sample_table(job, w->request.table));
     while (sdb__pb_next(&reader)) {
         if (reader.record.number != WRITE_SERIES) continue; /* the metadata of metrics */

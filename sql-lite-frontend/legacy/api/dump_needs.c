@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/dml/matview.h"
@@ -66,6 +67,10 @@ static sdb_status check_table(sdb_stmt *host, const struct table *table)
             return SDB_CONSTRAINT;
         return sdb__matview_check_as_new(&host->run, table);
     }
+    /* The rows of a series may expire before the dump is loaded. */
+    for (unsigned i = 0; table->spec && i < table->spec->arg_count; i++)
+        if (ascii_ncasecmp(table->spec->args[i], "retention", strlen("retention")) == 0)
+            return SDB_CONSTRAINT;
     parse_init(&p, &host->arena, table->text);
     if (sdb__misread_times_find(&p, host->sql->schema, table)) return SDB_CONSTRAINT;
     TRY(p.status);

@@ -92,7 +92,8 @@ sdb_status sdb_column_append(sdb_sql *sql, const char *schema, const char *table
                              const sdb_column_array *arrays, unsigned array_count, size_t row_count)
 {
     struct array_source source = {arrays, array_count, .row_count = row_count};
-    const struct bulk_insert insert = {schema, table, NULL, array_count, next_slices, &source};
+    const struct bulk_insert insert = {schema, table, NULL, array_count, next_slices,
+                                       .context = &source};
     sdb_status status = SDB_NOMEM;
     uint64_t inserted;
 

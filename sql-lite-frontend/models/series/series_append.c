@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* series_append.c: sdb_series_append(), which feeds the caller's arrays to a bulk INSERT. */
+#include "sql-lite-frontend/models/series/series_append.h"
+
 #include <math.h>
-#include <sdb/series.h>
 
 #include "engine/base/status.h"
 #include "index/series/series_time.h"
@@ -119,6 +120,8 @@ static sdb_status next_batch(void *context, const struct vector **out_columns, u
     return SDB_OK;
 }
 
+static void rewind_batches(void *context) { ((struct append *)context)->next = 0; }
+
 static sdb_status validate(const sdb_series_column *columns, unsigned count, size_t row_count)
 {
     if (count == 0 || count > APPEND_COLUMNS_MAX)
@@ -133,9 +136,15 @@ static sdb_status validate(const sdb_series_column *columns, unsigned count, siz
 sdb_status sdb_series_append(sdb_sql *sql, const char *table, const sdb_series_column *columns,
                              unsigned column_count, size_t row_count)
 {
+    return sdb__series_append(sql, table, columns, column_count, row_count, REPEATS_REFUSED);
+}
+
+sdb_status sdb__series_append(sdb_sql *sql, const char *table, const sdb_series_column *columns,
+                              unsigned column_count, size_t row_count, enum series_repeats repeats)
+{
     struct append a = {sql, columns, column_count, .row_count = row_count};
     struct bulk_insert insert = {.table = table, .column_count = column_count, .next = next_batch,
-                                 .context = &a};
+                                 .rewind = rewind_batches, .context = &a, .engine_mode = repeats};
     sdb_status status = SDB_NOMEM;
     const char **names;
     uint64_t rows;

@@ -34,11 +34,11 @@ struct line_writer {
     sdb_table *by_name; /* in lower case, as SQL compares them, unless names are exact */
     struct measurement **measurements, *recent;
     size_t count, capacity;
-    struct buffer name, first_measurement;
+    struct buffer name;
     /* Lines that a string with line feeds continues over, and the number of the first. */
     struct buffer open_lines;
     uint64_t open_number;
-    bool is_own_transaction, has_warned, mixes_measurements;
+    bool is_own_transaction, has_warned;
 };
 
 static sdb_status execute(const struct line_writer *w, const char *text)
@@ -106,28 +106,12 @@ static sdb_status open_measurement(struct line_writer *w, sdb_slice name, sdb_sl
     return sdb_table_put(w->by_name, key, w->recent, NULL);
 }
 
-/* With options.table, the measurement no longer tells points apart. */
-static sdb_status warn_of_mixing(struct line_writer *w)
-{
-    const sdb_slice name = w->line.measurement;
-    struct buffer *first = &w->first_measurement;
-
-    if (!first->size) return sdb__buffer_append(w->import.allocator, first, name.data, name.size);
-    w->mixes_measurements = name.size != first->size ||
-                            memcmp(name.data, first->data, name.size) != 0;
-    if (w->mixes_measurements)
-        warn(w, "several measurements go to one table, where points with the same tags and time "
-                "are merged");
-    return SDB_OK;
-}
-
 /* Sets w->recent. */
 static sdb_status find_measurement(struct line_writer *w)
 {
     const char *table = w->import.options.table;
     const sdb_slice name = table ? (sdb_slice){table, strlen(table)} : w->line.measurement;
 
-    if (table && !w->mixes_measurements) TRY(warn_of_mixing(w));
     w->name.size = 0;
     TRY(sdb__buffer_append(w->import.allocator, &w->name, name.data, name.size));
     for (size_t i = 0; i < name.size && !w->import.has_exact_names; i++)
@@ -250,6 +234,7 @@ static sdb_status begin(struct line_writer *w, sdb_sql *sql, const sdb_series_op
 {
     sdb_series_options *own = &w->import.options;
     struct timespec now = {0};
+    int64_t clock_ns;
     sdb_status status;
 
     if (!sql) return FAIL(SDB_INVALID, "the connection is NULL");
@@ -258,10 +243,9 @@ static sdb_status begin(struct line_writer *w, sdb_sql *sql, const sdb_series_op
     if (options) *own = *options;
     if (own->precision_ns < 0) return FAIL(SDB_INVALID, "precision_ns cannot be negative");
     (void)clock_gettime(CLOCK_REALTIME, &now);
-    w->import.clock_ns = (int64_t)now.tv_sec * TIME_SECOND + now.tv_nsec;
+    clock_ns = (int64_t)now.tv_sec * TIME_SECOND + now.tv_nsec;
     if (!own->now_ns)
-        own->now_ns = w->import.clock_ns -
-                      (own->precision_ns ? w->import.clock_ns % own->precision_ns : 0);
+        own->now_ns = clock_ns - (own->precision_ns ? clock_ns % own->precision_ns : 0);
     w->import.sql = sql;
     w->import.allocator = w->line.allocator = sql->allocator;
     w->is_own_transaction = !sdb_sql_txn(sql);
@@ -286,7 +270,6 @@ static sdb_status finish(struct line_writer *w, sdb_status status, sdb_series_re
     sdb__mem_free(w->import.allocator, (void *)w->measurements);
     sdb__buffer_done(w->import.allocator, &w->name);
     sdb__buffer_done(w->import.allocator, &w->open_lines);
-    sdb__buffer_done(w->import.allocator, &w->first_measurement);
     sdb_table_free(w->by_name);
     sdb__line_done(&w->line);
     if (status != SDB_OK) w->import.result = (sdb_series_result){0};
@@ -305,7 +288,7 @@ sdb_status sdb__series_route_lines(sdb_sql *sql, const char *text, size_t size,
                                    const struct line_router *router, sdb_series_result *out_result)
 {
     struct line_writer w = {.import.has_exact_names = router && router->has_exact_names,
-                            .router = router};
+                            .import.is_influx = router && router->is_influx, .router = router};
     sdb_status status = SDB_OK;
     uint64_t number = 0;
 

@@ -11,6 +11,8 @@ struct line_router {
     sdb_status (*choose_table)(void *context, sdb_slice *name);
     void *context;
     bool has_exact_names; /* refuse a name in another case, and a field that is named like a tag */
+    /* As InfluxDB does, overwrite values, and count expired points in `skipped_lines`. */
+    bool is_influx;
 };
 
 /* As sdb_series_write_lines(). `router` may be NULL. */

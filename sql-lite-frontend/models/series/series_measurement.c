@@ -14,6 +14,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "index/series/series_aliases.h"
+#include "sql-lite-frontend/models/series/series_append.h"
 #include "sql-lite-frontend/models/series/series_table.h"
 
 enum { BATCH_ROWS = 1024, BATCH_ROWS_MIN = 4, SHOWN_MAX = 100 };
@@ -42,7 +43,7 @@ struct measurement {
     size_t declared_count, tag_count; /* the table has the first `declared_count` columns */
     bool may_have_key;                /* a PRIMARY KEY, with which TEXT is not a tag */
     size_t rows, capacity;
-    int64_t cutoff;
+    int64_t cutoff, oldest_kept; /* of the raw rows, and of all levels */
     uint64_t lines;
     bool has_rows, sums_duplicates;
     const char *spelling; /* of the measurement, in the table's name */
@@ -206,10 +207,27 @@ static sdb_status read_marks(struct measurement *m, uint32_t day)
     return status;
 }
 
+static sdb_status read_settings(struct measurement *m)
+{
+    const sdb_sql *sql = m->import->sql;
+    sdb_txn *txn = sql->txns[m->database], *own = NULL;
+    struct series_view view;
+    struct model *model;
+    sdb_status status;
+
+    TRY(sdb__series_open(m->keyspace, &model));
+    if (!txn) TRY(sdb_txn_begin(sql->databases[m->database].db, SDB_TXN_READ, &own));
+    status = sdb__series_view(model, txn ? txn : own, &view);
+    sdb_txn_abort(own);
+    TRY(status);
+    m->cutoff = sdb__series_cutoff(&view, view.config.levels);
+    m->oldest_kept = sdb__series_oldest_kept(&view);
+    m->sums_duplicates = view.config.duplicates == DUPLICATES_SUM;
+    return SDB_OK;
+}
+
 static sdb_status read_table(struct measurement *m, const struct table *table)
 {
-    struct series_view view = {.now = m->import->clock_ns, .progress.horizon = TIME_MIN};
-
     if (!table_is_series(table))
         return FAIL(SDB_INVALID, "%.100s was not created with ENGINE = SERIES", m->name);
     if (m->import->has_exact_names && strcmp(table->name, m->name) != 0)
@@ -228,13 +246,11 @@ static sdb_status read_table(struct measurement *m, const struct table *table)
     if (!m->spelling) return SDB_NOMEM;
     for (const char *at = table->text; *at; at++)
         m->may_have_key |= ascii_ncasecmp(at, "PRIMARY", strlen("PRIMARY")) == 0;
-    TRY(sdb__series_read_options(&m->texts, table->spec, &view.config));
-    m->cutoff = sdb__series_cutoff(&view, view.config.levels);
-    m->sums_duplicates = view.config.duplicates == DUPLICATES_SUM;
     m->newest = INT64_MAX;
     m->keyspace = table->keyspace;
     sdb__keyspace_borrow(m->keyspace); /* an import outlives its schema */
     m->database = table->database;
+    TRY(read_settings(m));
     return read_marks(m, ALIAS_NO_DAY);
 }
 
@@ -586,6 +602,14 @@ sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, 
     sdb_series_result *result = &m->import->result;
     size_t key_size = 1, string_bytes = 0;
 
+    if (time < m->oldest_kept) {
+        if (!m->import->is_influx) {
+            m->import->is_line_bad = true;
+            return sdb__series_fail_expired(SDB_INVALID, m->name, time, m->oldest_kept);
+        }
+        result->skipped_lines++;
+        return SDB_OK;
+    }
     TRY(sdb__mem_reserve(m->import->allocator, &m->places, &m->place_capacity, line->count,
                          sizeof *m->places));
     while (m->place_count < line->count) m->places[m->place_count++] = -1;
@@ -634,20 +658,21 @@ static sdb_status guard_spellings(const struct measurement *m, sdb_txn *txn)
 static sdb_status insert_batch(struct measurement *m, const sdb_series_column *columns,
                                unsigned count)
 {
+    const enum series_repeats repeats = m->import->is_influx ? REPEATS_OVERWRITE : REPEATS_FILL;
     sdb_sql *sql = m->import->sql;
     struct series_table *t;
     struct opened *opened;
     struct table *table;
     sdb_status status;
 
-    if (!m->is_ambiguous) return sdb_series_append(sql, m->name, columns, count, m->rows);
+    if (!m->is_ambiguous) return sdb__series_append(sql, m->name, columns, count, m->rows, repeats);
     TRY(find_table(m, &table));
     if (!table_is_series(table)) return FAIL(SDB_INVALID, "no such table: %.100s", m->name);
     TRY(sdb__instance_get(sql, &(struct method_ref){.table = table}, false, &opened));
     t = opened->instance.self;
     t->locks_inserts = true;
     t->guards_series = m->has_new_marks;
-    status = sdb_series_append(sql, m->name, columns, count, m->rows);
+    status = sdb__series_append(sql, m->name, columns, count, m->rows, repeats);
     t->locks_inserts = t->guards_series = m->is_ambiguous = false;
     sdb__instance_put(opened);
     return status;

@@ -14,10 +14,10 @@ struct line_import {
     sdb_sql *sql;
     const sdb_allocator *allocator;
     sdb_series_options options;
-    int64_t clock_ns;
     sdb_series_result result;
     size_t buffered_bytes; /* of all batches, since they were last freed */
     bool has_exact_names;  /* as in struct line_router */
+    bool is_influx;        /* likewise */
     bool is_line_bad;      /* the last error was the line's own, and nothing of it was added */
 };
 

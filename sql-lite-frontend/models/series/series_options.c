@@ -220,3 +220,10 @@ sdb_status sdb__series_read_options(struct arena *arena, const struct method_spe
         return FAIL(SDB_INVALID, "partition must be a whole number of seconds");
     return SDB_OK;
 }
+
+bool sdb__series_has_policy(const struct method_spec *spec)
+{
+    for (unsigned i = 0; i < spec->arg_count; i++)
+        if (ascii_ncasecmp(spec->args[i], "duplicates", strlen("duplicates")) == 0) return true;
+    return false;
+}

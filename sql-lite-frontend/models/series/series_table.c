@@ -1,18 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * series_table.c: the SERIES table engine: opening, writing and altering.
- *
- * The tags and the time identify a row. INSERT is a blind write, unless it must find out whether
- * the row exists. UPDATE and DELETE lock their rows, so that two of them conflict.
- */
+/* series_table.c: the SERIES table engine: opening, transactions and altering. */
 #include "sql-lite-frontend/models/series/series_table.h"
 
 #include <assert.h>
 
-#include "engine/base/heap_local.h"
 #include "engine/base/status.h"
-#include "index/series/series_aliases.h"
-#include "engine/batch/vector.h"
 #include "index/kv/core/above.h"
 
 sdb_status sdb__series_stop(void *run) { return run_check(run); }
@@ -60,6 +52,7 @@ sdb_status sdb__series_table_new(struct instance *instance, const struct table *
     if (t->columns) map_columns(t, table);
     sdb__series_writer_init(&t->writer, sdb__db_allocator(instance->db), t->config.metric_count);
     status = t->columns ? sdb__series_read_options(&t->arena, table->spec, &t->config) : SDB_NOMEM;
+    t->has_policy = sdb__series_has_policy(table->spec);
     if (status != SDB_OK) sdb__series_table_free(t);
     *out = status == SDB_OK ? t : NULL;
     return status;
@@ -125,156 +118,7 @@ static sdb_status series_open(struct instance *instance, bool is_new)
 
 static void series_close(struct instance *instance) { sdb__series_table_free(instance->self); }
 
-/* ---- writing ------------------------------------------------------------------------------ */
-
-/* Where a row is stored. */
-struct stored_row {
-    sdb_slice series;
-    int64_t time;
-    uint8_t key[SERIES_KEY_MAX];
-};
-
-static sdb_status locate(const struct series_table *t, const struct value *values,
-                         struct stored_row *out)
-{
-    const struct value *time = &values[t->time_column];
-    size_t size = 0;
-
-    for (unsigned i = 0; i < t->column_count; i++)
-        if (t->columns[i].role == ROLE_TAG)
-            TRY(sdb__series_add_tag(out->key, &size, t->columns[i].number, &values[i]));
-    out->series = series_key_end(out->key, size);
-    if (time->type == VALUE_TEXT && sdb__time_parse(time->data, time->size, &out->time) == TIME_OK)
-        return SDB_OK;
-    return FAIL(SDB_CONSTRAINT, "the time of a row of %s must be a timestamp in " TIME_RANGE_TEXT,
-                t->instance->name);
-}
-
-static sdb_status put_row(struct series_table *t, const struct stored_row *row,
-                          const struct value *values, enum series_op op)
-{
-    union series_cell cells[SERIES_METRICS_MAX];
-    uint8_t nulls[SERIES_METRICS_MAX];
-    size_t strings = 0, bytes = 0;
-
-    cells[0].i = nulls[0] = 0; /* a table may have no metrics */
-    for (unsigned i = 0; i < t->column_count; i++) {
-        if (!role_is_metric(t->columns[i].role)) continue;
-        cells[t->columns[i].number].i = values[i].i; /* the table is STRICT */
-        nulls[t->columns[i].number] = !value_is_number(&values[i]);
-        if (!value_is_bytes(&values[i])) continue;
-        strings++;
-        bytes += values[i].size;
-        if (values[i].size > SERIES_STRING_MAX || bytes > SERIES_ROW_STRINGS_MAX)
-            return FAIL(SDB_LIMIT, SERIES_STRINGS_TOO_LONG);
-    }
-    TRY(sdb__series_write(&t->writer, t->instance->txn, row->series, row->time, op, cells, nulls));
-    for (unsigned i = 0; strings && i < t->column_count; i++)
-        if (t->columns[i].role == ROLE_STRING && value_is_bytes(&values[i]))
-            TRY(sdb__series_write_string(&t->writer, t->columns[i].number,
-                                         (sdb_slice){values[i].data, values[i].size}));
-    return SDB_OK;
-}
-
-static sdb_status lock_row(struct series_table *t, const struct stored_row *row)
-{
-    return sdb__series_lock_row(&t->writer, t->instance->txn, row->series, row->time);
-}
-
-static sdb_status claim_new_row(struct series_table *t, const struct stored_row *row)
-{
-    char text[TIME_TEXT_MAX];
-    bool exists;
-
-    TRY(sdb__series_row_exists(&t->writer, t->instance->txn, row->series, row->time, &exists));
-    if (!exists) return lock_row(t, row);
-    return FAIL(SDB_CONSTRAINT, "UNIQUE constraint failed: %s already has a row with these tags "
-                "at %.*s", t->instance->name, (int)sdb__time_format(row->time, text), text);
-}
-
-static sdb_status insert_row(struct series_table *t, const struct value *values,
-                             enum conflict conflict)
-{
-    const bool rejects = t->config.duplicates == DUPLICATES_REJECT;
-    struct stored_row row;
-
-    TRY(locate(t, values, &row));
-    if (t->locks_inserts) {
-        TRY(lock_row(t, &row));
-        if (t->guards_series)
-            TRY(sdb__series_guard_series(t->instance->txn, t->keyspace, row.series));
-    }
-    if (conflict == CONFLICT_REPLACE) {
-        if (rejects) TRY(lock_row(t, &row));
-        return put_row(t, &row, values, SERIES_REPLACE);
-    }
-    if (rejects || conflict == CONFLICT_IGNORE) TRY(claim_new_row(t, &row));
-    t->tally_expired += row.time < t->tally_cutoff;
-    return put_row(t, &row, values, SERIES_MERGE);
-}
-
-static sdb_status change_row(struct series_table *t, const struct method_change *change)
-{
-    struct stored_row old, row;
-    bool moves = true;
-
-    TRY(locate(t, change->old, &old));
-    if (change->kind == CHANGE_UPDATE) {
-        TRY(locate(t, change->values, &row));
-        moves = row.time != old.time || compare_bytes(row.series.data, row.series.size,
-                                                      old.series.data, old.series.size) != 0;
-        if (moves)
-            TRY(change->conflict == CONFLICT_REPLACE ? lock_row(t, &row) : claim_new_row(t, &row));
-    }
-    TRY(lock_row(t, &old));
-    if (moves)
-        TRY(sdb__series_write(&t->writer, t->instance->txn, old.series, old.time, SERIES_DELETE,
-                              NULL, NULL));
-    return change->kind == CHANGE_UPDATE ? put_row(t, &row, change->values, SERIES_REPLACE)
-                                         : SDB_OK;
-}
-
-/* Opens the model as late as possible, so that a damaged table can still be dropped. */
-static sdb_status begin_writing(struct series_table *t)
-{
-    return t->writer.model ? SDB_OK : sdb__series_open(t->keyspace, &t->writer.model);
-}
-
-static sdb_status series_write(struct instance *instance, struct method_change *change)
-{
-    struct series_table *t = instance->self;
-
-    TRY(begin_writing(t));
-    return change->kind == CHANGE_INSERT
-               ? insert_row(t, change->values, (enum conflict)change->conflict)
-               : change_row(t, change);
-}
-
-static sdb_status series_append(struct instance *instance, const struct vector *columns,
-                                unsigned count, int64_t *out_last_rowid)
-{
-    struct series_table *t = instance->self;
-    HEAP_LOCAL(uint8_t[VECTOR_TEXT_MAX], dates, t->column_count, t->arena.allocator);
-    HEAP_LOCAL(struct value, row, t->column_count, t->arena.allocator);
-
-    (void)out_last_rowid;
-    if (!dates || !row) return SDB_NOMEM;
-    TRY(begin_writing(t));
-    for (unsigned r = 0; r < count; r++) {
-        for (unsigned i = 0; i < t->column_count; i++) {
-            const struct vector *v = &columns[i];
-
-            if (v->type == VECTOR_MIXED || (v->type == VECTOR_TEXT && !v->nulls))
-                row[i] = v->values[r];
-            else if (v->type == VECTOR_INT && !v->nulls)
-                row[i] = value_int(v->ints[r]);
-            else
-                row[i] = sdb__vector_get(v, r, dates[i]);
-        }
-        TRY(insert_row(t, row, CONFLICT_ABORT));
-    }
-    return SDB_OK;
-}
+/* ---- transactions ------------------------------------------------------------------------- */
 
 static struct series_writer *writer_of(const struct instance *instance)
 {
@@ -439,8 +283,8 @@ const struct method sdb__method_series = {
     .start = sdb__series_start,
     .next = sdb__series_next,
     .close_cursor = sdb__series_close_cursor,
-    .write = series_write,
-    .append = series_append,
+    .write = sdb__series_write_change,
+    .append = sdb__series_append_vectors,
     .truncate = series_truncate,
     .add_column = series_add_column,
     .drop_column = series_drop_column,

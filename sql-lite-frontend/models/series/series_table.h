@@ -34,7 +34,9 @@ struct series_table {
     struct series_writer writer; /* its model is NULL until the first write */
     /* Set while line protocol inserts names that have several spellings (series_aliases.h). */
     bool locks_inserts, guards_series;
-    /* For series_tally.c: how many inserted rows were older than the cutoff. */
+    bool has_policy; /* its definition has the option `duplicates` */
+    /* For series_tally.c, which finds duplicates itself, and counts rows older than the cutoff. */
+    bool is_tallied;
     int64_t tally_cutoff;
     uint64_t tally_expired;
     /* Of a rollup. */
@@ -103,6 +105,16 @@ SDB_MUST_USE sdb_status sdb__series_option_duration(const char *name, const char
 SDB_MUST_USE sdb_status sdb__series_read_options(struct arena *arena,
                                                  const struct method_spec *spec,
                                                  struct series_config *config);
+bool sdb__series_has_policy(const struct method_spec *spec);
+
+/* ---- changes (series_write.c) ------------------------------------------------------------- */
+
+sdb_status sdb__series_write_change(struct instance *instance, struct method_change *change);
+sdb_status sdb__series_append_vectors(struct instance *instance, const struct vector *columns,
+                                      unsigned count, int64_t *out_last_rowid);
+/* Returns `status`, with a message about a row before sdb__series_oldest_kept(). */
+sdb_status sdb__series_fail_expired(sdb_status status, const char *table, int64_t time,
+                                    int64_t oldest_kept);
 
 /* ---- tags (series_tags.c) ----------------------------------------------------------------- */
 

@@ -2,14 +2,13 @@
 /*
  * series_tally.c: counts a series table before and after an import.
  *
- * Inserts are blind, and a lookup for each row would decode a chunk for each row of unsorted input.
- * The two counts mostly read chunk summaries.
+ * An import does not look up its rows, which can decode a chunk for each row of a large unsorted
+ * input. The two counts mostly read chunk summaries.
  */
 #include "sql-lite-frontend/models/series/series_tally.h"
 
 #include <assert.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/formats/tabular/import_config.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
@@ -17,7 +16,6 @@
 
 struct series_tally {
     struct opened *table;
-    bool has_policy; /* its definition has the option `duplicates` */
     uint64_t rows_before;
     uint64_t stored, expired, merged; /* set by tally_count() */
 };
@@ -88,14 +86,12 @@ static sdb_status tally_begin(sdb_sql *sql, const char *table, struct arena *are
     if (!tally) return SDB_NOMEM;
     *tally = (struct series_tally){0};
     *out_state = tally;
-    for (unsigned i = 0; i < definition->spec->arg_count; i++)
-        if (ascii_ncasecmp(definition->spec->args[i], "duplicates", strlen("duplicates")) == 0)
-            tally->has_policy = true;
     TRY(sdb__instance_get(sql, &(struct method_ref){.table = definition}, false, &tally->table));
     t = tally->table->instance.self;
     TRY(sdb__series_table_view(t, sql->txns[definition->database], &view));
     t->tally_cutoff = sdb__series_cutoff(&view, view.config.levels);
     t->tally_expired = 0;
+    t->is_tallied = true;
     return query_count(sql, table, &tally->rows_before);
 }
 
@@ -125,9 +121,10 @@ static sdb_status tally_finish(void *state, const sdb_import_options *o, bool is
                                uint64_t inserted, uint64_t *out_stored)
 {
     struct series_tally *tally = state;
+    const struct series_table *t = tally->table->instance.self;
 
     TRY(tally_count(tally, inserted));
-    if (tally->merged && !tally->has_policy)
+    if (tally->merged && !t->has_policy)
         return IMPORT_FAIL(o, SDB_CONSTRAINT,
                            "%llu row%s would replace another with the same tags and time; only "
                            "TEXT columns are tags, so make an id column TEXT with %s, list the "
@@ -139,8 +136,8 @@ static sdb_status tally_finish(void *state, const sdb_import_options *o, bool is
         IMPORT_WARN(o, "merged %llu row%s into another with the same tags and time, by the table's "
                     "duplicates option", (unsigned long long)tally->merged, plural(tally->merged));
     if (tally->expired)
-        IMPORT_WARN(o, "left out %llu row%s older than the table's retention, which only rollups "
-                    "keep", (unsigned long long)tally->expired, plural(tally->expired));
+        IMPORT_WARN(o, "stored %llu row%s older than the table's retention only in its "
+                    "rollups", (unsigned long long)tally->expired, plural(tally->expired));
     *out_stored = tally->stored;
     return SDB_OK;
 }
@@ -149,7 +146,9 @@ static void tally_done(void *state)
 {
     const struct series_tally *tally = state;
 
-    if (tally->table) sdb__instance_put(tally->table);
+    if (!tally->table) return;
+    ((struct series_table *)tally->table->instance.self)->is_tallied = false;
+    sdb__instance_put(tally->table);
 }
 
 const struct import_hooks sdb__series_import_hooks = {

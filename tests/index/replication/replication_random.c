@@ -216,7 +216,7 @@ static const struct workload {
      {"INSERT INTO c SELECT value, 'v@' FROM generate_series(1, @ * 5)",
       "DELETE FROM c WHERE a = @", "UPDATE c SET b = 'u' WHERE a = @"},
      "SELECT count(*), sum(a), count(DISTINCT b), count(DISTINCT rowid) FROM c"},
-    {"s", "CREATE TABLE s(at TIMESTAMP, host TEXT, v INTEGER) ENGINE = SERIES",
+    {"s", "CREATE TABLE s(at TIMESTAMP, host TEXT, v INTEGER) ENGINE = SERIES(duplicates = last)",
      {"INSERT INTO s SELECT datetime(@ * 50 + value, 'unixepoch'), 'h' || (@ % 5), @ "
       "FROM generate_series(1, 60)",
       "INSERT INTO s VALUES (datetime(@, 'unixepoch'), 'new@', 1)",

@@ -5,6 +5,8 @@
 
 #include "tests/models/series/series_test.h"
 
+#define MERGING "(time TIMESTAMP, k TEXT, v REAL) ENGINE = SERIES(duplicates = last)"
+
 static sdb_status write_lines(const char *text, unsigned flags, sdb_series_result *result)
 {
     sdb_series_options options = SDB_SERIES_OPTIONS_INIT;
@@ -55,7 +57,10 @@ START_TEST(a_failed_batch_keeps_the_rows_before_it)
                                          {"tag", SDB_SERIES_TAGS, tags, NULL}};
 
     memset(text, 'a', sizeof text);
-    for (size_t i = 0; i < COUNT; i++) tags[i] = (sdb_slice){text, TAG_SIZE + i % 2000};
+    for (size_t i = 0; i < COUNT; i++) {
+        tags[i] = (sdb_slice){text, TAG_SIZE + i % 2000};
+        times[i] = (int64_t)i;
+    }
     tags[COUNT - 1].size = sizeof text;
     RUN("CREATE TABLE t(time TIMESTAMP, tag TEXT) ENGINE = SERIES;"
         "BEGIN; INSERT INTO t VALUES ('2024-01-01', 'kept')");
@@ -91,9 +96,7 @@ START_TEST(a_later_call_keeps_a_value_that_an_alias_wrote)
     static const char *const aliased[] = {"M,k=a v=1 0", "m,K=a v=1 0", "m,k=a V=1 0",
                                           "m k=\"a\",v=1 0"};
 
-    RUN(_i % 2 ? "ATTACH ':memory:' AS o; "
-                 "CREATE TABLE o.m(time TIMESTAMP, k TEXT, v REAL) ENGINE = SERIES"
-               : "CREATE TABLE m(time TIMESTAMP, k TEXT, v REAL) ENGINE = SERIES");
+    RUN(_i % 2 ? "ATTACH ':memory:' AS o; CREATE TABLE o.m" MERGING : "CREATE TABLE m" MERGING);
     RUN("BEGIN");
     OK(write_lines("m V=1 -1", 0, NULL));
     RUN("ROLLBACK");
@@ -117,8 +120,7 @@ START_TEST(one_spelling_replaces_its_own_values)
         {"cpu,k=a V=2 0\ncpu,k=a w=2 0", "cpu,k=a V=4,w=1 0"},
         {"cpu k=\"a\",v=2 0\ncpu w=0 86400", "cpu k=\"a\",v=4,w=1 0"}};
 
-    RUN("CREATE TABLE cpu(time TIMESTAMP, k TEXT, v REAL) ENGINE = SERIES;"
-        "INSERT INTO cpu VALUES ('1970-01-01', 'a', 1)");
+    RUN("CREATE TABLE cpu" MERGING "; INSERT INTO cpu VALUES ('1970-01-01', 'a', 1)");
     for (int i = 0; i < 4; i++) OK(write_lines(lines[_i][i / 2], 0, NULL));
     RUN("VACUUM");
     SAYS(write_lines("Cpu,K=a v=9 0", 0, NULL), SDB_INVALID, "would be lost");
@@ -158,7 +160,7 @@ START_TEST(concurrent_writers_conflict_only_over_spellings)
     const int race = _i / 2, first = _i % 2, second = 1 - first;
     sdb_sql *writers[2];
 
-    RUN("CREATE TABLE m(time TIMESTAMP, k TEXT, v REAL) ENGINE = SERIES");
+    RUN("CREATE TABLE m" MERGING);
     OK(write_to(sql, races[race].earlier));
     for (int i = 0; i < 2; i++) {
         OK(sdb_sql_open(db, NULL, &writers[i]));

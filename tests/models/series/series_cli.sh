@@ -38,6 +38,8 @@ run "$sdb" t.sdb "$everything"
 expected=$out
 like "$out" "*2001-01-01 00:00:00|3.0|2.0*2150-01-01 00:00:00|4.0|4.0" "a rollup keeps expired rows"
 "$sdb" t.sdb .dump | "$sdb" dumped.sdb
+like "$("$sdb" t.sdb .dump)" "*PRAGMA loading_dump=ON;*CREATE TABLE old*" \
+    "a dump says that it may hold expired rows"
 "$sdb" backup t.sdb copied.sdb >/dev/null
 for copy in dumped copied; do
     run "$sdb" $copy.sdb "$everything"

@@ -71,7 +71,7 @@ refuses "ALTER TABLE s DROP COLUMN id" "id" "a tag cannot be dropped"
 refuses "CREATE TABLE e(time TIMESTAMP, id INT PRIMARY KEY) ENGINE = SERIES" "and its time" \
     "a key must have the time"
 
-gives "CREATE TABLE r(time TIMESTAMP, a REAL, s STRING, b INT) ENGINE = SERIES;
+gives "CREATE TABLE r(time TIMESTAMP, a REAL, s STRING, b INT) ENGINE = SERIES(duplicates = last);
     CREATE VIRTUAL TABLE days USING series_rollup(r, '1d');
     INSERT INTO r VALUES ('2024-01-01', 1, '007', 2), ('2024-01-01 01:00', 3, NULL, 4); VACUUM;
     ALTER TABLE r DROP COLUMN a; ALTER TABLE r ADD COLUMN c REAL, ADD COLUMN t TAG;

@@ -125,7 +125,7 @@ START_TEST(format_2_is_read)
     const char *golden = getenv("SERIES_GOLDEN_2");
 
     RUN("CREATE TABLE t(time TIMESTAMP, id INT, at REAL, gone INT, s TEXT, v REAL, "
-        "PRIMARY KEY(id, at, time)) ENGINE = SERIES");
+        "PRIMARY KEY(id, at, time)) ENGINE = SERIES(duplicates = last)");
     if (golden)
         RUN("INSERT INTO t SELECT datetime(value, 'unixepoch'), -7, 0.5, 9, "
             "nullif('s' || (value % 3), 's0'), value FROM generate_series(1, 4); VACUUM");

@@ -24,7 +24,9 @@ for format in csv json parquet; do
     run "$sdb" import $db r.$format --table sums
     like "$out:$err" "imported 1 row *merged 2 rows*" "a declared policy applies"
     run "$sdb" import $db r.$format --table brief
-    like "$out:$err" "imported 0 rows*3 rows older*" "expired rows are not counted"
+    like "$status:$err" "1:*has expired*retention*" "expired rows are refused"
+    run "$sdb" $db "COPY brief FROM 'r.$format'"
+    like "$status:$err" "1:*has expired*retention*" "also by COPY"
     run "$sdb" $db "SELECT count(*), (SELECT count(*) FROM metric), (SELECT v FROM sums)
         FROM sqlite_master"
     is "$out" "4|0|7.5" "a refused import leaves nothing"
@@ -34,13 +36,20 @@ like "$status:$out" "0:imported 3 rows*" "--types makes a tag"
 run "$sdb" import t.sdb r.csv --table firsts --engine series --keep-going
 like "$status:$out" "0:imported 1 row *2 bad rows skipped" "--keep-going counts duplicates"
 run "$sdb" csv.sdb ".import --csv --skip 1 r.csv metric"
-like "$status:$err" "1:*r.csv:3:*same tags and time*2 rows*" ".import names duplicates"
+like "$status:$err" "1:*r.csv:3:*with these tags*2 rows*" ".import names duplicates"
 run "$sdb" csv.sdb ".import --csv --skip 1 r.csv sums"
 is "$status:$err" "0:" "unless the table has a policy"
 printf 'time,v\n2024-01-01,1\nTotal,1\n' >total.csv
 run "$sdb" import t.sdb total.csv --table total --engine series
 like "$status:$err" "1:*no column has only times*NAME:timestamp*" "a missing time is explained"
-printf 'cpu a=1 1\nmem b=2 1\n' >two.lp
+run "$sdb" csv.sdb ".import --csv --skip 1 r.csv brief"
+like "$status:$err" "1:*r.csv:2:*has expired*3 rows*" ".import names expired rows"
+printf 'cpu a=1 1\nmem a=2 1\n' >two.lp
 run "$sdb" import t.sdb two.lp --table joint --precision s
-like "$status:$err" "0:*several measurements*merged*" "measurements in one table get a warning"
+like "$status:$err" "1:*joint already has a row*another value*" "a line replaces no value"
+printf 'brief,id=a v=1 1\nbrief,id=a v=2\n' >old.lp
+run "$sdb" import csv.sdb old.lp --precision s
+like "$status:$err" "1:*line 1: the row at 1970*has expired*" "an expired line is refused"
+run "$sdb" import csv.sdb old.lp --precision s --keep-going
+like "$status:$out:$err" "0:imported 1 row *skipped: 1" "or skipped on request"
 done_testing

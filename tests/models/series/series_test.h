@@ -30,5 +30,6 @@ void add_api_tests(Suite *suite);
 void add_codec_tests(Suite *suite);
 void add_format_tests(Suite *suite);
 void add_model_tests(Suite *suite);
+void add_refusal_tests(Suite *suite);
 
 #endif

@@ -170,7 +170,7 @@ END_TEST
 
 START_TEST(rollups_outlive_their_rows)
 {
-    RUN(CPU "(retention = '2d');"
+    RUN(CPU "(retention = '2d', duplicates = last);"
             "CREATE VIRTUAL TABLE days USING series_rollup(cpu, '1d', retention = '10d');"
             "INSERT INTO cpu VALUES ('2024-01-01 01:00', 'a', 1), ('2024-01-01 02:00', 'a', 9),"
             "('2024-01-02 01:00', 'b', 5); INSERT INTO cpu VALUES ('2024-01-01 02:00', 'a', 3)");
@@ -255,7 +255,7 @@ END_TEST
 
 START_TEST(added_columns_are_null_in_old_rows)
 {
-    RUN(CPU "; CREATE VIRTUAL TABLE r USING series_rollup(cpu, '1h');"
+    RUN(CPU "(duplicates = last); CREATE VIRTUAL TABLE r USING series_rollup(cpu, '1h');"
             "INSERT INTO cpu VALUES ('2024-01-01', 'a', 1); VACUUM;"
             "BEGIN; INSERT INTO cpu VALUES ('2024-01-01 00:01', 'a', 2);"
             "ALTER TABLE cpu ADD COLUMN n INTEGER; ALTER TABLE cpu ADD COLUMN dc TEXT;"
@@ -520,5 +520,6 @@ int main(void)
     add_codec_tests(suite);
     add_format_tests(suite);
     add_model_tests(suite);
+    add_refusal_tests(suite);
     return kv_main(suite);
 }

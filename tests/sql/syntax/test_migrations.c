@@ -124,7 +124,9 @@ START_TEST(tables_with_engines_change_too)
     DO("CREATE TABLE s(time TIMESTAMP, host TEXT, n INTEGER) ENGINE = SERIES;"
        "INSERT INTO s VALUES ('2024-01-01', '1', 5), ('2024-01-01', '2', 6);"
        "ALTER TABLE s ALTER n TYPE REAL");
-    BALKS("ALTER TABLE s ALTER host TYPE TEXT USING 'x'", "would replace each other");
+    BALKS("ALTER TABLE s ALTER host TYPE TEXT USING 'x'", "already has a row with these tags");
+    BALKS("CREATE TABLE l ENGINE = SERIES(duplicates = last) AS SELECT * FROM s;"
+          "ALTER TABLE l ALTER host TYPE TEXT USING 'x'", "would replace each other");
     GIVES("SELECT host, n FROM s; PRAGMA integrity_check", "1|5.0;2|6.0;ok");
 }
 END_TEST

@@ -293,8 +293,8 @@ static sdb_status send_refusing_merges(const struct table_upload *upload,
     status = sdb_client_send(upload->transfer->client, &query);
     sdb_client_error_position(upload->transfer->client, &failed, &offset);
     if (status != SDB_LIMIT || failed != 1) return status;
-    return FAIL(SDB_CONSTRAINT, "a row would replace another with the same tags and time, or a "
-                "constraint failed; --keep-going skips such rows");
+    return FAIL(SDB_CONSTRAINT, "a row would replace another with the same tags and time, or is "
+                "beyond the retention, or a constraint failed; --keep-going skips such rows");
 }
 
 /* Writes the INSERT into the target, up to its source. */

@@ -38,7 +38,7 @@ const struct table sql_tables[TABLE_COUNT] = {
         "id", "@i", "stamp, n, body, share", "@s, @n, " BODY ", nullif(@n, 3) / 4.0",
         "id", "stamp"},
     [TABLE_SAMPLES] = {
-        "samples", CAN_REPLACE | CAN_ALTER | LACKS_DEFAULTS,
+        "samples", CAN_REPLACE | CAN_ALTER | LACKS_DEFAULTS | REJECTS_DUPLICATES,
         {"CREATE TABLE @t(time TIMESTAMP, part TEXT, shard TEXT, id INTEGER, stamp INTEGER, "
          "digest INTEGER) ENGINE = SERIES(partition = '1d')",
          "CREATE VIRTUAL TABLE hourly USING series_rollup(@t, '1h')"},

@@ -10,6 +10,7 @@ python_check "databases, precisions and parameters" $script databases
 python_check "passwords, roles and scopes" $script access
 python_check "remote read returns the samples of remote write" $script samples
 python_check "remote write names what it leaves out" $script bad_samples
+python_check "repeated and expired points are stored or reported" $script repeats
 python_check "labels may come in any order, and with exemplars" $script lenient_writes
 python_check "a read of more than max_result is streamed from one snapshot" $script long_reads
 [ "${SDB_TEST_FULL:-}" = 1 ] || done_testing

@@ -208,5 +208,31 @@ def bad_samples(server, client):
     assert server.sql("SELECT count(*) FROM prometheus") == [[0]]
 
 
+def repeats(server, client) -> None:
+    server.sql("CREATE TABLE m(time TIMESTAMP, v REAL) ENGINE = SERIES(retention = '1d');"
+               "CREATE TABLE prometheus(time TIMESTAMP, name TEXT, labels TEXT, value REAL, "
+               "nan_bits INTEGER) ENGINE = SERIES(retention = '1d')")
+    future = 5 * 10**12  # in milliseconds
+    assert client.values("CREATE DATABASE db") == []
+    for value, (path, bucket, refusal) in enumerate([("/write", "db", 400),
+                                                     ("/api/v2/write", "bucket", 422)]):
+        status, body = client.send("POST", path, f"m v=9 1\nm v={value} {future}".encode(),
+                                   precision="ms", **{bucket: "db"})
+        assert status == refusal and b"retention policy dropped=1" in body, (status, body)
+        assert server.sql("SELECT v FROM m") == [[value]]
+    for line, cause in [(f"m v=2 {future}", b"another value"), ("m v=2 1", b"has expired")]:
+        status, body = client.send("POST", "/v1/series", line.encode(), precision="ms")
+        assert status >= 400 and cause in body, (status, body)
+
+    up = {"__name__": "up"}
+    assert client.remote_write([(up, [(future, 1), (future, 1)])]) == (204, b"")
+    for later, (sample, cause) in enumerate([((future, 2), b"another value"),
+                                             ((future, math.nan), b"another value"),
+                                             ((1, 2), b"has expired")], 1):
+        status, body = client.remote_write([(up, [sample, (future + later, 1)])])
+        assert status == 400 and b"partial write" in body and cause in body, body
+    assert server.sql("SELECT sum(value), count(nan_bits) FROM prometheus") == [[4, 0]]
+
+
 with serve(sys.argv[1], "--set", "max_result=1M") as running:
     globals()[sys.argv[2]](running, Client(running.address, running.token))
