@@ -27,7 +27,15 @@ bool sdb__sql_has_stale_read(const sdb_sql *sql);
 /* Runs BEGIN, usually without preparing it. The authorizer need not be called. */
 SDB_MUST_USE sdb_status sdb__sql_run_begin(sdb_sql *sql);
 
-/* Copies up to `most` values of the current row, from column `first` on. Returns their number. */
+/*
+ * Whether it takes messages from a queue or topic. Reading a column then counts as returning the
+ * message to the program, so a front end must neither read rows ahead nor hide any.
+ */
+bool sdb__stmt_takes_messages(const sdb_stmt *stmt);
+/*
+ * Copies up to `most` values of the current row, from column `first` on. Returns their number,
+ * which is 0 if the statement takes messages.
+ */
 unsigned sdb__stmt_values(const sdb_stmt *stmt, unsigned first, struct value *out, unsigned most);
 /* Whether the statement is on the only row of a lookup, so that its next step reads nothing. */
 bool sdb__stmt_is_on_only_row(const sdb_stmt *stmt);

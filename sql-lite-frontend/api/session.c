@@ -24,6 +24,7 @@
 #include "sql-lite-frontend/api/clean_backup.h"
 #include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/exec/blob_value.h"
+#include "sql-lite-frontend/exec/taken_messages.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/exec/inherited.h"
@@ -223,7 +224,7 @@ void sdb_sql_close(sdb_sql *sql)
     for (int i = 0; i < DATABASES_MOST; i++) sdb__secure_delete_before_close(sql, i);
     sdb__methods_done(sql); /* which frees statements of its own */
     sdb__plans_done(sql);
-    assert(!sql->stmts);
+    assert(!sql->stmts && !sql->taken);
     sdb__functions_free(sql);
     sdb__arena_done(&sql->collations.arena);
     sdb__samples_free(sql->samples, sql->allocator);
@@ -377,6 +378,7 @@ void sdb__session_rollback(struct sdb_sql *sql)
     end(sql);
     sdb__methods_end_txn(sql, false);
     sql->serializable = false;
+    if (sql->taken) sdb__taken_end_txn(sql, false);
     sdb__session_settle(sql);
     sdb__session_tell_rollback(sql);
 }
@@ -415,6 +417,7 @@ static sdb_status commit(struct sdb_sql *sql, const char *id)
     status = id ? sdb__txns_prepare(sql, txns, id) : sdb__txns_end(sql, txns);
     sdb__methods_end_txn(sql, status == SDB_OK && !id);
     sql->serializable = false;
+    if (sql->taken) sdb__taken_end_txn(sql, status == SDB_OK && !id);
     if (status != SDB_OK || id) sdb__blobs_undo(sql);
     sdb__session_settle(sql);
     if (status != SDB_OK) sdb__session_tell_rollback(sql);
@@ -495,6 +498,7 @@ static sdb_status release(struct sdb_sql *sql, const char *name)
     sdb__txns_release(sql->txns, mark->savepoints);
     free_marks(sql, mark->next);
     sdb__methods_release(sql);
+    if (sql->taken) sdb__taken_release(sql);
     return SDB_OK;
 }
 
@@ -510,6 +514,7 @@ static sdb_status rollback_to(struct sdb_sql *sql, const char *name)
     sdb__pending_undo(sql, mark->pending);
     status = sdb__txns_rollback(sql->txns, mark->savepoints);
     sdb__methods_rollback_to(sql);
+    if (sql->taken) sdb__taken_roll_back_to(sql);
     return status;
 }
 

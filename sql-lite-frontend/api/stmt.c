@@ -23,6 +23,7 @@
 #include "sql-lite-frontend/api/stmt_read_ahead.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/exec/stmt_warnings.h"
+#include "sql-lite-frontend/exec/taken_messages.h"
 
 int sdb_stmt_reads_only(const sdb_stmt *stmt)
 {
@@ -43,6 +44,7 @@ static INLINE void release_run(struct sdb_stmt *s)
     stmt_free_returned(s);
     if (s->own_txns) sdb__txns_abort(s->run.txns);
     stmt_forget_txns(s);
+    if (SELDOM(s->sql->taken)) sdb__taken_end_statement(s);
     if (SELDOM(s->warnings)) sdb__warnings_clear(&s->warnings->reported);
     stmt_stop_reading(s);
     s->own_txns = s->kept = false;
@@ -167,7 +169,10 @@ static INLINE sdb_status begin(struct sdb_stmt *s)
 /* The next row: of the plan, or of what RETURNING said. */
 static INLINE sdb_status next_row(struct sdb_stmt *s)
 {
-    if (!s->rows || s->kept) return rowlist_next(&s->returned, &s->present);
+    if (!s->rows || s->kept) {
+        s->delivery.steps++;
+        return rowlist_next(&s->returned, &s->present);
+    }
     if (s->row + 1 < s->rows->count) {
         s->row++;
         return SDB_OK;

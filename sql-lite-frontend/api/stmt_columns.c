@@ -100,6 +100,7 @@ unsigned sdb__stmt_values(const sdb_stmt *stmt, unsigned first, struct value *ou
 
     assert(stmt->state == STMT_ROWS && first <= stmt->column_count);
     if (!stmt->rows || stmt->kept) {
+        if (sdb__stmt_takes_messages(stmt)) return 0;
         for (unsigned i = 0; i < count; i++) out[i] = stmt->present[first + i];
         return count;
     }
@@ -108,6 +109,11 @@ unsigned sdb__stmt_values(const sdb_stmt *stmt, unsigned first, struct value *ou
 
     for (unsigned i = 0; i < count; i++) out[i] = from[i].values[row & from[i].mask];
     return count;
+}
+
+bool sdb__stmt_takes_messages(const sdb_stmt *stmt)
+{
+    return stmt->parse.statement->takes_messages;
 }
 
 bool sdb__stmt_is_on_only_row(const sdb_stmt *stmt)

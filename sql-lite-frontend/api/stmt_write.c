@@ -5,7 +5,8 @@
  * Invariants: I1 an autocommit statement commits before it returns its first row, and is retried
  *   after a write conflict, unless it rests on a stale read (schema/held_reads.h). I2 in an open
  *   transaction, a statement that fails is undone, except with OR FAIL, and the transaction stays
- *   open, except with OR ROLLBACK.
+ *   open, except with OR ROLLBACK. I3 one that takes messages is undone even with OR FAIL, which
+ *   would lose those after the failed row.
  */
 #include <sdb/guard.h>
 #include <sdb/locking.h>
@@ -21,6 +22,7 @@
 #include "sql-lite-frontend/ddl/standardize.h"
 #include "sql-lite-frontend/dml/foreign_pending.h"
 #include "sql-lite-frontend/dml/quota.h"
+#include "sql-lite-frontend/exec/taken_messages.h"
 #include "sql-lite-frontend/legacy/api/dump_write.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/method/uncommitted_rows.h"
@@ -41,7 +43,8 @@ static INLINE void methods_keep_statement(struct sdb_sql *sql)
 /* Whether the changes of a statement are kept, although it may have failed. */
 static bool stays(const struct sdb_stmt *s, sdb_status status)
 {
-    return status == SDB_OK || (status == SDB_CONSTRAINT && s->run.broken == CONFLICT_FAIL);
+    return status == SDB_OK || (status == SDB_CONSTRAINT && s->run.broken == CONFLICT_FAIL &&
+                                !s->parse.statement->takes_messages);
 }
 
 /* Checks foreign keys: the immediate ones since `mark`, or all if that is NULL. */
@@ -63,9 +66,10 @@ static sdb_status buffer_rows(struct sdb_stmt *s)
 
     s->kept = true;
     s->rows->count = 0;
+    s->delivery.total = s->delivery.steps = s->delivery.read = 0;
     TRY(op_open(s->rows));
     while ((status = op_next(s->rows, ROWS)) == SDB_OK)
-        for (unsigned i = 0; i < s->rows->count; i++)
+        for (unsigned i = 0; i < s->rows->count; i++, s->delivery.total++)
             TRY(sdb__rowlist_add(&s->returned, &s->run, s->rows->bindings, i));
     return status == SDB_END ? sdb__spool_open(&s->returned.rest) : status;
 }
@@ -210,6 +214,7 @@ static sdb_status write_alone(void *context, bool *out_again)
     }
     if (status != SDB_OK) sdb__txns_abort(s->run.txns);
     sdb__methods_end_txn(sql, status == SDB_OK);
+    if (SELDOM(sql->taken)) sdb__taken_end_txn(sql, status == SDB_OK);
     counters_publish(sql, before); /* for the next try */
     return status;
 }

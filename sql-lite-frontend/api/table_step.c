@@ -9,6 +9,7 @@
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/exec/use_guard.h"
+#include "sql-lite-frontend/exec/taken_messages.h"
 #include "sql-lite-frontend/method/instance.h"
 
 struct running_step {
@@ -66,6 +67,7 @@ static sdb_status run_in_own_txn(void *context, bool *out_again)
     if (status == SDB_OK) status = sdb__txns_end(sql, txns);
     sdb__txns_abort(txns);
     sdb__methods_end_txn(sql, status == SDB_OK);
+    if (sql->taken) sdb__taken_end_txn(sql, status == SDB_OK);
     session_doubt_schema(sql);
     sdb__session_settle(sql);
     return status;

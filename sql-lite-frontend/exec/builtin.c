@@ -26,10 +26,10 @@ static sdb_status run_builtin(sdb_call *call)
 
     if (!sdb__builtin_txn(call))
         return FAIL(SDB_INVALID, "%s() cannot be used here", builtin->base.function.name);
-    if (builtin->access == BUILTIN_WRITES) TRY(sdb__session_may_write(sdb_call_sql(call)));
+    if (builtin->access != BUILTIN_READS) TRY(sdb__session_may_write(sdb_call_sql(call)));
     TRY(sdb__use_check(sdb_call_sql(call),
                        &(struct sql_use){SQL_USES_ARGUMENTS, builtin->base.function.name,
-                                         builtin->access == BUILTIN_WRITES, .call = call}));
+                                         builtin->access != BUILTIN_READS, .call = call}));
     status = builtin->run(call);
     return status == SDB_NOTFOUND || status == SDB_EXISTS ? SDB_INVALID : status;
 }

@@ -5,7 +5,7 @@
  * Their callbacks use sdb/function.h. A table of them ends with BUILTIN_END, and is listed in
  * its feature's descriptor.
  *
- * A SELECT that calls a BUILTIN_WRITES function is a writing statement. Like INSERT ... RETURNING,
+ * A SELECT that calls a function that writes is a writing statement. Like INSERT ... RETURNING,
  * it runs to its end before the first row, is atomic, is retried after a conflict in autocommit
  * mode, and is refused under PRAGMA query_only. Triggers may call such a function; views and table
  * definitions may not.
@@ -16,7 +16,11 @@
 #include "engine/text/json_fields.h"
 #include "sql-lite-frontend/exec/own.h"
 
-enum builtin_access { BUILTIN_READS, BUILTIN_WRITES };
+enum builtin_access {
+    BUILTIN_READS,
+    BUILTIN_WRITES,
+    BUILTIN_TAKES /* writes, and returns a row for each message that it takes (taken_messages.h) */
+};
 
 struct builtin {
     struct own_function base;

@@ -66,6 +66,10 @@ struct sdb_stmt {
     bool failed;               /* OR FAIL: what it did before stays */
     unsigned row;              /* the present one, in its batch */
     const struct value *present; /* or of `returned` */
+    struct {
+        uint64_t total, steps;
+        uint64_t read; /* `steps` when a column was last read */
+    } delivery; /* of the rows of a SELECT that writes (taken_messages.h) */
     unsigned want;
     bool reads_single_rows;    /* stmt_read_ahead.h */
     struct arena texts;        /* made for sdb_stmt_text */
@@ -108,7 +112,10 @@ static inline const struct value *stmt_value_at(const sdb_stmt *s, unsigned colu
     const struct binding *b;
 
     if (s->state != STMT_ROWS || column >= s->column_count) return &nothing;
-    if (!s->rows || s->kept) return &s->present[column];
+    if (!s->rows || s->kept) {
+        ((sdb_stmt *)s)->delivery.read = s->delivery.steps;
+        return &s->present[column];
+    }
     b = &s->rows->bindings[column];
     return &b->values[s->row & b->mask];
 }

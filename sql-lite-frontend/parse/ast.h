@@ -576,6 +576,9 @@ struct statement {
     bool analyze; /* it runs, and tells what that took */
     bool in_json; /* the plan */
     bool serializable, immediate; /* of BEGIN */
+    /* Set by the resolver, for exec/taken_messages.h. */
+    bool takes_messages, calls_writers; /* it calls a BUILTIN_TAKES function; a writing scalar */
+    bool has_row_per_message;           /* its result is the messages of one call, in order */
     struct select *select;
     struct change *change;
     struct copy *copy;

@@ -2,6 +2,7 @@
 /* compound.c: resolves a SELECT as a compound of one or more arms (resolve.h). */
 #include <assert.h>
 
+#include "sql-lite-frontend/resolve/message_loss.h"
 #include "sql-lite-frontend/resolve/compound_affinity.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
@@ -176,6 +177,7 @@ void sdb__resolve_select(struct resolver *r, struct select *select, struct selec
     r->at.queries++;
     r->at.stack_bytes += stack_bytes;
     resolve_compound(r, select, outer, names);
+    sdb__message_loss_check(r->p, select);
     r->at.stack_bytes -= stack_bytes;
     r->at.queries--;
 }

@@ -26,12 +26,15 @@ const struct function *sdb__builtin_resolve(struct resolver *r, const char *name
     function = &builtin->base.function;
     if (count < (unsigned)function->least || count > (unsigned)function->most)
         sdb__parse_fail(r->p, SDB_INVALID, at, "wrong number of arguments to function %s()", name);
-    else if (r->is_definition || (builtin->access == BUILTIN_WRITES && r->views && !r->watch))
+    else if (r->is_definition || (builtin->access != BUILTIN_READS && r->views && !r->watch))
         sdb__parse_fail(r->p, SDB_INVALID, at, "%s() cannot be used in %s", name,
                         r->is_definition ? "the definition of a table or index" : "a view");
-    else if (builtin->access == BUILTIN_WRITES && statement && statement->kind == STATEMENT_SELECT)
+    else if (builtin->access != BUILTIN_READS && statement && statement->kind == STATEMENT_SELECT)
         statement->name = function->name; /* see is_writing_select */
-    if (builtin->access == BUILTIN_WRITES && r->schema->sql)
+    if (statement && builtin->access == BUILTIN_TAKES) statement->takes_messages = true;
+    if (statement && builtin->access == BUILTIN_WRITES && !is_table)
+        statement->calls_writers = true;
+    if (builtin->access != BUILTIN_READS && r->schema->sql)
         r->schema->sql->locking.planned.writes |=
             1u << (r->only - 1 < DATABASE_ATTACHED ? DATABASE_MAIN : r->only - 1);
     if (r->only - 1 < DATABASE_ATTACHED) return function;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resolve_subquery.c: resolves a SELECT within an expression. */
+#include "sql-lite-frontend/resolve/message_loss.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 
 /* a IN (SELECT b COLLATE c): a COLLATE c IN … */
@@ -38,6 +39,7 @@ void sdb__resolve_subquery(struct resolver *r, struct expr *x, struct select *co
     /* several may be of one SELECT: they are copies of its expression */
     if (!x->select->names)
         sdb__resolve_select(r, x->select, core, core ? core->names : NULL);
+    sdb__message_loss_check_subquery(r->p, x);
     if (r->p->status != SDB_OK || (x->kind == EXPR_IN && core && core->resolving_idle)) return;
     if (x->kind == EXPR_EXISTS) {
         if (x->select->before) return;

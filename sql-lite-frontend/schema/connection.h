@@ -211,6 +211,7 @@ struct sdb_sql {
     int64_t changes, total_changes, last_rowid;
     const struct changer *last_changer; /* that has written last in the transaction; NULL: ? */
     uint64_t changer_epoch;    /* see take_turn in dml/change.c */
+    struct taken_messages *taken; /* exec/taken_messages.h */
     struct bulk_run *bulk;     /* the running sdb__bulk_insert, or NULL */
     struct own_function *functions; /* func_own.c */
     struct collations collations;

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "sql-lite-frontend/sqlite3/keyword_list.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/api/stmt_display.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
@@ -332,8 +333,9 @@ void sheet_begin(struct sheet *sheet, const struct sheet_style *style, sdb_stmt 
     sheet->text.limit = (size_t)16 << 30; /* the largest value, each byte escaped */
     sheet->held.limit = sheet->blob.limit = sheet->text.limit;
     sheet->is_on_screen = isatty(fileno(out));
-    sheet->fits = sheet->is_on_screen && style->fits && !*style->pager;
-    if (sheet->is_on_screen && style->fits && *style->pager) {
+    sheet->fits = sheet->is_on_screen && style->fits && !*style->pager &&
+                  !sdb__stmt_takes_messages(stmt);
+    if (sheet->is_on_screen && style->fits && !sheet->fits) {
         sheet->boxed = *style;
         sheet->boxed.mode = SHEET_BOX;
         sheet->style = &sheet->boxed;

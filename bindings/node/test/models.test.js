@@ -263,3 +263,15 @@ test('a queue leases, retries and keeps dead letters', t => {
   queue.drop();
   throws(() => queue.send('x'), /queue/);
 });
+
+test('a query gives back the messages that it does not return', t => {
+  const db = open(t), consume = db.prepare("SELECT value FROM topic_consume('log', 'g')").pluck();
+  db.exec(`SELECT topic_create('log');
+    SELECT topic_publish('log', char(value)) FROM generate_series(97, 100)`);
+  equal(consume.get(), 'a');
+  for (const value of consume.iterate()) {
+    equal(value, 'b');
+    break;
+  }
+  deepEqual(consume.all(), ['c', 'd']);
+});

@@ -206,7 +206,8 @@ class Items(Proxy):
 
     async def __anext__(self) -> Any:
         if not self._ahead:
-            await self._fetch(self._step)
+            takes_messages = getattr(self._target, "_takes_messages", False)
+            await self._fetch(1 if takes_messages else self._step)
         if not self._ahead:
             raise StopAsyncIteration
         item = self._ahead.popleft()

@@ -331,7 +331,7 @@ typedef struct {
     PyObject *exported; /* the capsule of arrow_export, which has the remaining rows */
     long long rowcount, lastrowid;
     int arraysize;
-    bool has_lastrowid, is_closed, is_busy;
+    bool has_lastrowid, is_closed, is_busy, takes_messages;
 } Cursor;
 
 PyObject *cursor_new(Connection *c);

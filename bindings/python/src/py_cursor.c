@@ -185,6 +185,7 @@ PyObject *cursor_execute(Cursor *self, PyObject *const *args, Py_ssize_t count)
         if (s->is_dml) self->rowcount = sqlite3_changes64(c->db);
         self->lastrowid = sqlite3_last_insert_rowid(c->db);
         self->has_lastrowid = true;
+        self->takes_messages = sdb__stmt_takes_messages(bridge_stmt(s->stmt));
     }
     if (!ok || code == SQLITE_DONE) resource_release(self->statement);
     return cursor_leave(self, ok ? Py_NewRef((PyObject *)self) : NULL);
@@ -444,6 +445,12 @@ static PyObject *get_has_last_row(Cursor *self, void *Py_UNUSED(closure))
                            sdb__stmt_is_on_only_row(bridge_stmt(statement_of(self)->stmt)));
 }
 
+/* Whether reading a row ahead of the program could lose a message. */
+static PyObject *get_takes_messages(Cursor *self, void *Py_UNUSED(closure))
+{
+    return PyBool_FromLong(self->takes_messages);
+}
+
 static PyMethodDef cursor_methods[] = {
     {"execute", METHOD(cursor_execute), METH_FASTCALL,
      "execute($self, sql, parameters=(), /)\n--\n\n"
@@ -494,6 +501,7 @@ static PyMemberDef cursor_members[] = {
 
 static PyGetSetDef cursor_properties[] = {
     {"lastrowid", (getter)get_lastrowid, NULL, "The rowid of the last inserted row.", NULL},
+    {"_takes_messages", (getter)get_takes_messages, NULL, NULL, NULL},
     {"_has_last_row", (getter)get_has_last_row, NULL, NULL, NULL},
     {"_is_exhausted", (getter)get_is_exhausted, NULL, NULL, NULL},
     {0},

@@ -89,6 +89,20 @@ class AsyncTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                 await task
             self.assertEqual(len(await log.consume(group, member=member)), 4)
 
+    async def test_unread_messages_stay_in_their_topic(self) -> None:
+        consume = "SELECT value FROM topic_consume('log', 'g')"
+        log = await self.aio.topic("log")
+        for letter in "abcde":
+            await log.publish(letter)
+        self.db.execute(consume)
+        self.assertEqual(self.db.execute(consume).fetchone(), ("a",))
+        rows = await self.aio.execute(consume)
+        async for row in rows:
+            if row == ("c",):
+                break
+        await rows.close()
+        self.assertEqual(self.db.execute(consume).fetchall(), [("d",), ("e",)])
+
     async def test_cancelled_fetch_gives_no_partial_result(self) -> None:
         running = threading.Event()
         await self.aio.create_function("mark", 1, lambda i: i > 9 and running.set())

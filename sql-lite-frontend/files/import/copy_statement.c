@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/api/text_export.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
@@ -160,6 +161,9 @@ static sdb_status prepare_copied_query(struct copy_job *job, sdb_stmt **out_quer
     }
     TRY(sdb__text_keep(&text, &job->stmt->texts, &query));
     TRY(sdb_stmt_prepare_sqlite(job->stmt->sql, query, SDB_SQL_WHOLE, out_query, NULL));
+    if (sdb__stmt_takes_messages(*out_query))
+        return FAIL(SDB_INVALID, "COPY would lose the messages that its query takes if the file "
+                    "cannot be written; insert them into a table, and copy that");
     assert(sdb_stmt_params(*out_query) <= sdb_stmt_params(job->stmt));
     for (unsigned i = 0; i < sdb_stmt_params(*out_query); i++)
         TRY(sdb__stmt_copy_binding(job->stmt, *out_query, i + 1));

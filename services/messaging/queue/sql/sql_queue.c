@@ -7,6 +7,7 @@
 #include "index/model/data_kind.h"
 #include "services/messaging/queue/store/mq.h"
 #include "sql-lite-frontend/exec/builtin.h"
+#include "sql-lite-frontend/exec/taken_messages.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 #define DB_AND_TXN(call) sdb__builtin_db(call), sdb__builtin_txn(call)
@@ -140,8 +141,7 @@ static sdb_status queue_purge(sdb_call *call)
 
 #define MESSAGE_COLUMNS "body, attempts, priority, sent_ms, visible_ms, expires_ms, error"
 
-/* Frees the batch. */
-static sdb_status give_messages(sdb_call *call, sdb_mq_batch *batch, bool with_receipts)
+static sdb_status give_messages(sdb_call *call, const sdb_mq_batch *batch, bool with_receipts)
 {
     sdb_status status = SDB_OK;
 
@@ -161,21 +161,58 @@ static sdb_status give_messages(sdb_call *call, sdb_mq_batch *batch, bool with_r
         sdb__builtin_give_string(call, message->error);
         status = sdb_give_row(call);
     }
-    sdb_mq_batch_free(batch);
+    return status;
+}
+
+/* `undo` is the name of the queue, a NUL, and what the receive has added to mq.undo. */
+static sdb_status give_back(sdb_db *db, sdb_txn *txn, sdb_slice undo, uint64_t first)
+{
+    const char *queue = undo.data;
+    const size_t name_size = strlen(queue) + 1;
+    sdb_slice items =
+        sdb__mq_undo_from((sdb_slice){queue + name_size, undo.size - name_size}, first);
+    const sdb_status status = sdb__mq_with(db, txn, queue, 0, sdb__mq_give_back, &items);
+
+    /* A drop or a purge would have deleted the messages too. */
+    return status == SDB_NOTFOUND || status == SDB_CONSTRAINT ? SDB_OK : status;
+}
+
+struct sql_receive {
+    sdb_call *call;
+    uint64_t max, visibility_ms;
+};
+
+static sdb_status receive_rows(struct mq *mq, void *context)
+{
+    const struct sql_receive *receive = context;
+    sdb_call *call = receive->call;
+    sdb_stmt *stmt = sdb__taken_statement(call->call->run);
+    sdb_mq_batch batch = {.arena.allocator = mq->allocator};
+    struct buffer undo = {0};
+    sdb_status status = sdb__buffer_append(mq->allocator, &undo, mq->name, mq->name_size + 1);
+
+    mq->undo = stmt ? &undo : NULL;
+    if (status == SDB_OK)
+        status = sdb__mq_receive(mq, receive->max, receive->visibility_ms, &batch);
+    if (status == SDB_OK && stmt && batch.count)
+        status = sdb__taken_add(stmt, sdb__builtin_database(call), give_back,
+                                (sdb_slice){undo.data, undo.size});
+    if (status == SDB_OK) status = give_messages(call, &batch, true);
+    mq->undo = NULL;
+    sdb__buffer_done(mq->allocator, &undo);
+    sdb__mq_batch_done(&batch);
     return status;
 }
 
 static sdb_status queue_receive(sdb_call *call)
 {
-    uint64_t max = 1, visibility_ms = 0;
-    sdb_mq_batch *batch;
+    struct sql_receive receive = {call, 1, 0};
     const char *queue;
 
     TRY(sdb__builtin_text(call, 0, &queue));
-    TRY(sdb__builtin_number(call, 1, 1, SDB_MQ_BATCH_MAX, &max));
-    TRY(sdb__builtin_number(call, 2, 1, SDB_MQ_DURATION_MAX_MS, &visibility_ms));
-    TRY(sdb_mq_receive(DB_AND_TXN(call), queue, max, visibility_ms, &batch));
-    TRY(give_messages(call, batch, true));
+    TRY(sdb__builtin_number(call, 1, 1, SDB_MQ_BATCH_MAX, &receive.max));
+    TRY(sdb__builtin_number(call, 2, 1, SDB_MQ_DURATION_MAX_MS, &receive.visibility_ms));
+    TRY(sdb__mq_with(DB_AND_TXN(call), queue, 0, receive_rows, &receive));
     return SDB_END;
 }
 
@@ -199,7 +236,10 @@ static sdb_status queue_messages(sdb_call *call)
     TRY(sdb_mq_peek(DB_AND_TXN(call), queue, flags, scan->after_id, ROWS, &batch));
     while (batch->count && batch->messages[batch->count - 1].id > scan->last_id) batch->count--;
     scan->after_id = batch->count ? batch->messages[batch->count - 1].id : scan->last_id;
-    TRY(give_messages(call, batch, false));
+    const sdb_status status = give_messages(call, batch, false);
+
+    sdb_mq_batch_free(batch);
+    TRY(status);
     return scan->after_id < scan->last_id ? SDB_OK : SDB_END;
 }
 
@@ -240,7 +280,7 @@ static const struct builtin queues_functions[] = {
     BUILTIN_SCALAR("queue_redrive", 1, 2, BUILTIN_WRITES, queue_redrive),
     BUILTIN_SCALAR("queue_delete", 2, 2, BUILTIN_WRITES, queue_delete),
     BUILTIN_SCALAR("queue_purge", 1, 2, BUILTIN_WRITES, queue_purge),
-    BUILTIN_TABLE("queue_receive", 1, 3, BUILTIN_WRITES, queue_receive,
+    BUILTIN_TABLE("queue_receive", 1, 3, BUILTIN_TAKES, queue_receive,
                   "id, receipt, " MESSAGE_COLUMNS),
     BUILTIN_TABLE("queue_messages", 1, 2, BUILTIN_READS, queue_messages,
                   "id, state, " MESSAGE_COLUMNS),

@@ -165,6 +165,8 @@ sdb_status sdb__mq_receive(struct mq *mq, size_t max, uint64_t visibility_ms, sd
  * been purged or dropped since.
  */
 sdb_status sdb__mq_give_back(struct mq *mq, void *undo);
+/* The part of such a slice that undoes the messages from number `first` on. */
+sdb_slice sdb__mq_undo_from(sdb_slice undo, uint64_t first);
 
 enum mq_verb { MQ_ACK, MQ_NACK, MQ_DEFER /* a nack that does not count */, MQ_REJECT, MQ_EXTEND };
 

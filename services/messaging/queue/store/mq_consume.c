@@ -153,6 +153,19 @@ static sdb_status restore_leased(struct mq *mq, struct mq_record *before)
     return sdb__mq_store(mq, before);
 }
 
+sdb_slice sdb__mq_undo_from(sdb_slice undo, uint64_t first)
+{
+    for (; first && undo.size; first--) {
+        struct undo_item item;
+
+        memcpy(&item, undo.data, sizeof item);
+        const size_t size = sizeof item + item.record.error.size + item.record.body.size;
+
+        undo = (sdb_slice){(const uint8_t *)undo.data + size, undo.size - size};
+    }
+    return undo;
+}
+
 sdb_status sdb__mq_give_back(struct mq *mq, void *undo)
 {
     const sdb_slice *items = undo;

@@ -8,8 +8,10 @@
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
 #include "index/model/data_kind.h"
+#include "services/messaging/topic/store/topic_group.h"
 #include "services/messaging/topic/store/topic_json.h"
 #include "sql-lite-frontend/exec/builtin.h"
+#include "sql-lite-frontend/exec/taken_messages.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 #define DB_AND_TXN(call) sdb__builtin_db(call), sdb__builtin_txn(call)
@@ -204,17 +206,84 @@ static sdb_status topic_read(sdb_call *call)
     return SDB_END;
 }
 
+/* What a give-back needs: these names, and then a struct topic_take for each message. */
+struct undo_head {
+    char topic[SDB_TOPIC_NAME_MAX + 1], group[SDB_TOPIC_NAME_MAX + 1];
+};
+
+static sdb_status give_back(sdb_db *db, sdb_txn *txn, sdb_slice undo, uint64_t first)
+{
+    const struct undo_head *head = undo.data;
+    uint64_t partition = UINT64_MAX;
+    struct topic_take take;
+
+    for (size_t at = sizeof *head + first * sizeof take; at < undo.size; at += sizeof take) {
+        memcpy(&take, (const uint8_t *)undo.data + at, sizeof take);
+        if (take.partition == partition) continue;
+        partition = take.partition;
+        /* SDB_NOTFOUND: the topic has been dropped. */
+        TRY(topic_errors_only(sdb__topic_rewind(db, txn, head->topic, head->group, take)));
+    }
+    return SDB_OK;
+}
+
+struct consumed_rows {
+    struct message_rows rows;
+    const sdb_allocator *allocator;
+    struct buffer undo;
+};
+
+static sdb_status give_consumed(void *context, const sdb_topic_message *message)
+{
+    struct consumed_rows *consumed = context;
+    const struct topic_take take = {message->partition, message->offset, message->offset, 0};
+
+    TRY(sdb__buffer_append(consumed->allocator, &consumed->undo, &take, sizeof take));
+    return give_message(&consumed->rows, message);
+}
+
+static sdb_status consume_with_undo(sdb_stmt *stmt, const sdb_topic_consumer *consumer,
+                                    struct consumed_rows *consumed)
+{
+    struct buffer *undo = &consumed->undo;
+    sdb_call *call = consumed->rows.call;
+    struct topic_take take, noted = {.partition = UINT64_MAX};
+    struct undo_head head = {"", ""};
+
+    (void)snprintf(head.topic, sizeof head.topic, "%s", consumer->topic);
+    (void)snprintf(head.group, sizeof head.group, "%s", consumer->group);
+    TRY(sdb__buffer_append(consumed->allocator, undo, &head, sizeof head));
+    TRY(sdb_topic_poll(DB_AND_TXN(call), consumer, give_consumed, consumed));
+    if (undo->size == sizeof head) return SDB_OK;
+    for (size_t at = sizeof head; at < undo->size; at += sizeof take) {
+        memcpy(&take, undo->data + at, sizeof take);
+        if (take.partition != noted.partition) {
+            noted = take;
+            TRY(sdb__topic_note_take(DB_AND_TXN(call), head.topic, head.group, &noted));
+        }
+        take.epoch = noted.epoch;
+        memcpy(undo->data + at, &take, sizeof take);
+    }
+    return sdb__taken_add(stmt, sdb__builtin_database(call), give_back,
+                          (sdb_slice){undo->data, undo->size});
+}
+
 static sdb_status poll_group(sdb_call *call, bool commits)
 {
     sdb_topic_consumer consumer = {sizeof consumer, .auto_commit = commits};
-    struct message_rows rows = {call, 0, POLL_BYTES, 0, UINT64_MAX};
+    sdb_stmt *stmt = commits ? sdb__taken_statement(call->call->run) : NULL;
+    struct consumed_rows consumed = {{call, 0, POLL_BYTES, 0, UINT64_MAX},
+                                     .allocator = call->call->run->allocator};
+    sdb_status status;
 
     TRY(sdb__builtin_text(call, 0, &consumer.topic));
     TRY(sdb__builtin_text(call, 1, &consumer.group));
     TRY(sdb__builtin_number(call, 2, 1, SDB_TOPIC_BATCH_MAX, &consumer.limit));
     if (sdb_arg_type(call, 3) != SDB_NULL) TRY(sdb__builtin_text(call, 3, &consumer.member));
-    TRY(sdb_topic_poll(DB_AND_TXN(call), &consumer, give_message, &rows));
-    return SDB_END;
+    status = stmt ? consume_with_undo(stmt, &consumer, &consumed)
+                  : sdb_topic_poll(DB_AND_TXN(call), &consumer, give_message, &consumed.rows);
+    sdb__buffer_done(consumed.allocator, &consumed.undo);
+    return status == SDB_OK ? SDB_END : status;
 }
 
 static sdb_status topic_poll(sdb_call *call)
@@ -289,7 +358,7 @@ static const struct builtin topics_functions[] = {
     BUILTIN_SCALAR("topic_seek", 3, 3, BUILTIN_WRITES, topic_seek),
     BUILTIN_TABLE("topic_read", 1, 3, BUILTIN_READS, topic_read, MESSAGE_COLUMNS),
     BUILTIN_TABLE("topic_poll", 2, 4, BUILTIN_WRITES, topic_poll, MESSAGE_COLUMNS),
-    BUILTIN_TABLE("topic_consume", 2, 4, BUILTIN_WRITES, topic_consume, MESSAGE_COLUMNS),
+    BUILTIN_TABLE("topic_consume", 2, 4, BUILTIN_TAKES, topic_consume, MESSAGE_COLUMNS),
     BUILTIN_TABLE("topic_partitions", 0, 0, BUILTIN_READS, list_next,
                   "topic, partition, first_offset, next_offset, messages, bytes"),
     BUILTIN_TABLE("topic_groups", 1, 1, BUILTIN_READS, list_next,

@@ -334,6 +334,24 @@ sdb_status sdb__topic_give_back(sdb_db *db, sdb_txn *txn, const char *topic, con
     return sdb__topic_transact(db, txn, SDB_TXN_WRITE, change_group, &change);
 }
 
+static sdb_status rewind_to_take(struct topic_group *group, const struct group_change *change)
+{
+    const struct topic_take *take = change->take;
+    uint64_t offset;
+
+    TRY(read_offset(group, take->partition, &offset));
+    if (group->epoch != take->epoch || offset <= take->first) return SDB_OK;
+    return sdb__topic_group_set_offset(group, take->first);
+}
+
+sdb_status sdb__topic_rewind(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
+                             struct topic_take take)
+{
+    struct group_change change = {rewind_to_take, topic, group, .take = &take};
+
+    return sdb__topic_transact(db, txn, SDB_TXN_WRITE, change_group, &change);
+}
+
 static sdb_status leave_group(struct topic_group *group, const struct group_change *change)
 {
     const unsigned number = sdb__topic_group_find(group, change->member);

@@ -56,6 +56,12 @@ sdb_status sdb__topic_note_take(sdb_db *db, sdb_txn *txn, const char *topic, con
 /* Moves the group back. SDB_CONSTRAINT: it has consumed more, or the epoch has ended. */
 sdb_status sdb__topic_give_back(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
                                 struct topic_take take);
+/*
+ * Moves the group back to take.first even if it has consumed more, which it then gets again. It
+ * does nothing if the epoch has ended.
+ */
+sdb_status sdb__topic_rewind(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
+                             struct topic_take take);
 
 /* ---- topic_consume.c ---------------------------------------------------------------------- */
 

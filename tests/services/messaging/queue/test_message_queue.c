@@ -252,8 +252,8 @@ START_TEST(select_that_writes_is_a_write_statement)
     query("PRAGMA query_only = 0; EXPLAIN ANALYZE SELECT queue_send('q', 'c');"
           "SELECT queue_send('q', 'd') AS id ORDER BY id;"
           "WITH s(id) AS (SELECT queue_send('q', 'e')) SELECT id, id FROM s WHERE id > 0");
-    ROWS_ARE("SELECT body FROM queue_receive('q') CROSS JOIN t", "a a");
-    ROWS_ARE("SELECT body FROM queue_receive('q', 9) WHERE queue_ack('q', receipt)", "b c d e");
+    ROWS_ARE("SELECT body FROM queue_receive('q') LEFT JOIN t", "a a");
+    ROWS_ARE("SELECT iif(queue_ack('q', receipt), body, '') FROM queue_receive('q', 9)", "b c d e");
     query("SELECT queue_purge('q'); SELECT queue_send('q', 1) FROM generate_series(1, 300);"
           "SELECT queue_send('q', body) FROM queue_messages('q')");
     COUNTS_ARE("600 0 0 0");

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * message_loss.c: the clauses that may not stand between a BUILTIN_TAKES function and the result.
+ *
+ * Such a function takes its messages whether or not the query returns them. Each select that reads
+ * them, also through subqueries and CTEs, must pass every row on or feed it to an aggregate. The
+ * check precedes planning, so that it does not depend on the plan or the data.
+ */
+#include "sql-lite-frontend/resolve/message_loss.h"
+
+#include "sql-lite-frontend/exec/builtin.h"
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/func/table/rowsource.h"
+
+#define STORE_FIRST "store all the rows in a table first"
+
+static const char *taking_function(const struct source *source)
+{
+    const struct function *own = source->function ? source->function->own : NULL;
+
+    return own && ((const struct own_function *)own)->own.rows == sdb__builtin_rows &&
+                   ((const struct builtin *)own)->access == BUILTIN_TAKES
+               ? own->name : NULL;
+}
+
+static bool note_taker(void *out_name, struct source *source)
+{
+    if (taking_function(source)) *(const char **)out_name = taking_function(source);
+    return true;
+}
+
+/* These return the name of a function that takes messages, or NULL. */
+static const char *taker_in_select(struct select *select)
+{
+    const char *name = NULL;
+
+    if (select) sdb__select_each_source(select, note_taker, (void *)&name);
+    return name;
+}
+
+static const char *taker_in_source(const struct source *source)
+{
+    if (source->with) return source->with->busy ? NULL : taker_in_select(source->with->select);
+    return source->function ? taking_function(source) : taker_in_select(source->select);
+}
+
+static void refuse(struct parse *p, uint32_t at, const char *name, const char *clause,
+                   const char *advice)
+{
+    sdb__parse_fail(p, SDB_INVALID, at, "%s could drop messages that %s() has taken; %s", clause,
+                    name, advice);
+}
+
+void sdb__message_loss_check_subquery(struct parse *p, struct expr *x)
+{
+    if (p->status != SDB_OK || !p->statement || !p->statement->takes_messages) return;
+    const char *name = taker_in_select(x->select);
+
+    if (name) refuse(p, x->at, name, "a subquery in an expression", "call it in the outer FROM");
+}
+
+static bool check_rewritten_join(void *p, struct expr *x)
+{
+    if (x->select) sdb__message_loss_check_subquery(p, x);
+    return true;
+}
+
+static bool is_not_of_source(void *source, struct expr *x)
+{
+    return x->kind != EXPR_COLUMN || x->source != ((const struct source *)source)->number;
+}
+
+/* A call whose arguments are columns of the first source runs once for each row of that. */
+static bool is_called_per_row(const struct select *core, const struct source *source)
+{
+    if (source != core->from.first->next || source->on || source->natural || source->using.count ||
+        source->join & JOIN_RIGHT || !source->function)
+        return false;
+    for (const struct item *i = source->args.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, is_not_of_source, core->from.first)) return true;
+    return false;
+}
+
+static bool joins_keep_rows(const struct select *core, const struct source *source)
+{
+    if (source != core->from.first && !is_called_per_row(core, source)) return false;
+    for (const struct source *s = source->next; s; s = s->next)
+        if (s->join != JOIN_LEFT) return false;
+    return true;
+}
+
+static bool is_not_aggregate_of(void *core, struct expr *x)
+{
+    return x->kind != EXPR_CALL || x->owner != core;
+}
+
+static bool groups_without_aggregate(struct select *core)
+{
+    for (const struct item *i = core->result.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, is_not_aggregate_of, core)) return false;
+    return core->group.count > 0;
+}
+
+static void check_core(struct parse *p, struct select *core, const struct source *source,
+                       const char *name)
+{
+    if (core->is_part)
+        refuse(p, source->at, name, "UPDATE, DELETE or MERGE", "use INSERT, or " STORE_FIRST);
+    else if (!joins_keep_rows(core, source))
+        refuse(p, source->at, name, "this join", "put the call first, and use LEFT JOIN");
+    else if (core->where || core->having)
+        refuse(p, source->at, name, "a filter such as WHERE or HAVING", STORE_FIRST);
+    else if (core->distinct || groups_without_aggregate(core))
+        refuse(p, source->at, name, "removing duplicates", STORE_FIRST);
+}
+
+static bool has_row_per_message(const struct select *select)
+{
+    const struct source *source = select->from.first;
+
+    if (select->before || select->order.count || select->aggregates || select->group.count ||
+        select->windowed || select->from.count != 1)
+        return false;
+    if (source->function) return taking_function(source) != NULL;
+    select = source->with ? source->with->select : source->select;
+    return select && has_row_per_message(select);
+}
+
+void sdb__message_loss_check(struct parse *p, struct select *select)
+{
+    struct statement *statement = p->statement;
+    bool is_set_operation = false;
+
+    if (p->status != SDB_OK || !statement || !statement->takes_messages) return;
+    for (struct select *core = select; core && p->status == SDB_OK; core = core->before) {
+        is_set_operation |= core->before && core->compound != COMPOUND_UNION_ALL;
+        (void)sdb__expr_walk(core->where, check_rewritten_join, p);
+        for (const struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
+            const char *name = taker_in_source(s);
+
+            if (!name) continue;
+            if (select->limit || select->offset)
+                refuse(p, s->at, name, "LIMIT or OFFSET", "pass the limit as its argument");
+            else if (is_set_operation)
+                refuse(p, s->at, name, "UNION, EXCEPT or INTERSECT", "use UNION ALL");
+            else if (statement->analyze && statement->kind == STATEMENT_SELECT)
+                refuse(p, s->at, name, "EXPLAIN ANALYZE", "use EXPLAIN QUERY PLAN");
+            else
+                check_core(p, core, s, name);
+        }
+    }
+    if (select == statement->select && p->status == SDB_OK)
+        statement->has_row_per_message = has_row_per_message(select);
+}

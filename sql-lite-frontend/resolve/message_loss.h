@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* message_loss.h: refuses a query that could drop rows of a function that takes messages. */
+#ifndef SDB_SQL_RESOLVE_MESSAGE_LOSS_H
+#define SDB_SQL_RESOLVE_MESSAGE_LOSS_H
+
+#include "sql-lite-frontend/parse/parse.h"
+
+/* Checks a select once it and its subqueries have been resolved. */
+void sdb__message_loss_check(struct parse *p, struct select *select);
+/* The same for the subquery of an expression. */
+void sdb__message_loss_check_subquery(struct parse *p, struct expr *x);
+
+#endif
