@@ -464,8 +464,8 @@ typedef struct sdb_restore_result {
     /*
      * 1 if allows_partial has left commits out, or if the log ends before until_ms or before the
      * backup. In the last two cases no commit is known to be missing, but the archive cannot rule
-     * out a writer that did not use it. Also 1 if the archive has a later history that the backup
-     * cannot reach, or if a new database has the original's path.
+     * out a writer that did not use it. Commits count as left out if they are in a later history
+     * that the backup cannot reach, or in a new database at the original's path.
      */
     uint64_t log_ends_early;
     uint64_t as_of_ms;        /* last_ms, or else the time of the backup */

@@ -135,7 +135,9 @@ restore --archive archive
 is "$status:$keys" "0:a b c" "the original is followed if it goes on"
 mv clone-base.sdb base.sdb
 restore --archive archive
-is "$status:$keys" "0:a cloned" "but not from a backup of the copy"
+like "$status:$keys:$err" "1::*cannot reach*later history*" "a backup of the copy cannot reach it"
+restore --archive archive --partial
+is "$status:$keys" "0:a cloned" "and gives the copy's history on request"
 cd .. || exit 1
 
 # scene NAME: continues in a new folder. Commit 2 is in the backup, and commit 3 in the archive.
@@ -183,12 +185,14 @@ mv new.sdb app.sdb
 put app.sdb c
 like "$status:$err" "0:*not archived*replaced*" "the writer of a loaded dump is warned"
 restore --archive archive
-like "$status:$keys:$err" "0:a b:*warning*another database now*" "and so is a restore"
+like "$status:$keys:$err" "1::*another database now*--partial*" "a restore is refused"
+restore --archive archive --partial
+is "$status:$keys" "0:a b" "unless it may be partial"
 rm app.sdb
 put app.sdb z --archive archive
 restore --archive archive
-like "$status:$keys:$err" "0:a b:*warning*another database now*" \
-    "a new database that is archived from its start gives that warning too"
+like "$status:$keys:$err" "1::*another database now*" \
+    "a new database that is archived from its start has that effect too"
 
 # ---- a backup of an abandoned history -----------------------------------------------------------
 scene abandoned
@@ -197,16 +201,19 @@ put app.sdb undone
 rm app.sdb && "$sdb" restore base.sdb app.sdb --archive archive --until commit:3 >/dev/null
 put app.sdb c
 restore --archive archive
-is "$status:$keys:$err" "0:a b c:" "a backup from before the fork gives no warning"
+is "$status:$keys:$err" "0:a b c:" "a backup from before the fork reaches the later history"
 mv late.sdb base.sdb
-restore --archive archive --json
-like "$keys:$out:$err" 'a b undone:*"log_ends_early":true*warning*later history*cannot reach*' \
-    "one from after it does"
+restore --archive archive
+like "$status:$keys:$err" '1::*cannot reach*later history*--until commit:4*--partial' \
+    "one from after it is refused"
+restore --archive archive --json --partial
+like "$keys:$out:$err" 'a b undone:*"log_ends_early":true*warning*cannot reach*later history*' \
+    "or restored with --partial and a warning"
 restore --archive archive --until commit:4
-is "$status:$keys:$err" "0:a b undone:" "unless its commit is asked for"
+is "$status:$keys:$err" "0:a b undone:" "or without one if its commit is asked for"
 rm base.sdb && "$sdb" backup app.sdb base.sdb >/dev/null
 restore --archive archive
-is "$status:$keys:$err" "0:a b c:" "a backup of the later history gives none"
+is "$status:$keys:$err" "0:a b c:" "a backup of the later history is restored"
 
 scene unknown-fork
 put app.sdb undone

@@ -27,7 +27,7 @@
 #include "index/kv/verify/verify.h"
 #include "index/kv/core/log_folder.h"
 
-#define UNDONE_NOTE "a later restore of the database may have undone the commits before the gap"
+#define UNDONE_NOTE "a later restore of the database may have undone the commits up to there"
 
 struct restore {
     sdb_restore_options options;
@@ -226,8 +226,8 @@ static sdb_status check_end(struct restore *r)
         return FAIL(SDB_NOTFOUND, "the backup is of %s, before the restore target, and %s",
                     sdb__timestamp_format_ms(r->from.written_ms, time),
                     has_log ? "the log does not reach it" : "no archive was given (--archive)");
-    r->result.log_ends_early = sdb__restore_plan_warn(&r->timeline, &r->plan, r->report->warning) ||
-                               is_time_open || (has_log && !has_log_of_backup(r));
+    TRY(sdb__restore_plan_check_latest(&r->timeline, &r->plan, r->db->last_commit));
+    r->result.log_ends_early = is_time_open || (has_log && !has_log_of_backup(r));
     return SDB_OK;
 }
 

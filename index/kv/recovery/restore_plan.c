@@ -573,19 +573,18 @@ sdb_status sdb__restore_plan_explain(const struct timeline *timeline,
                 "%016" PRIx64 " is missing", commit, timeline_id(log));
 }
 
-bool sdb__restore_plan_warn(const struct timeline *timeline, const struct restore_plan *plan,
-                            char out_warning[RESTORE_WARNING_BYTES])
+sdb_status sdb__restore_plan_check_latest(const struct timeline *timeline,
+                                          const struct restore_plan *plan, uint64_t commit)
 {
     char time[TIMESTAMP_TEXT_BYTES];
 
     if (plan->rival)
-        (void)snprintf(out_warning, RESTORE_WARNING_BYTES, "the archive has a later history (log "
-                       "%016" PRIx64 " of %s) that this backup cannot reach, so the result may "
-                       "have commits that a restore has undone: for that history, use a backup "
-                       "from before it forked, or one made since", timeline_id(plan->rival),
-                       sdb__timestamp_format_ms(plan->rival->first_ms, time));
-    else if (plan->has_new_database)
-        (void)snprintf(out_warning, RESTORE_WARNING_BYTES, "%.300s is another database now, and "
-                       "this backup cannot reach its commits", timeline->original_path);
-    return plan->rival || plan->has_new_database;
+        return FAIL(SDB_NOTFOUND, "this backup leads to commit %" PRIu64 ", and cannot reach the "
+                    "archive's later history (log %016" PRIx64 " of %s), unlike one from before "
+                    "that forked", commit, timeline_id(plan->rival),
+                    sdb__timestamp_format_ms(plan->rival->first_ms, time));
+    if (plan->has_new_database)
+        return FAIL(SDB_NOTFOUND, "%.200s is another database now, and this backup cannot reach "
+                    "its commits", timeline->original_path);
+    return SDB_OK;
 }

@@ -48,9 +48,10 @@ void sdb__restore_plan_choices(struct timeline *timeline, restore_choice_fn fn, 
 SDB_MUST_USE sdb_status sdb__restore_plan_explain(const struct timeline *timeline,
                                                   const struct restore_plan *plan, uint64_t commit);
 
-/* Says why a restore that reached the end of its history may be outdated. True: log_ends_early. */
-bool sdb__restore_plan_warn(const struct timeline *timeline, const struct restore_plan *plan,
-                            char out_warning[RESTORE_WARNING_BYTES]);
+/* The same for a restore that has reached the end of its history, if that is not the latest. */
+SDB_MUST_USE sdb_status sdb__restore_plan_check_latest(const struct timeline *timeline,
+                                                       const struct restore_plan *plan,
+                                                       uint64_t commit);
 
 /* restore.c: sdb_restore with a report. */
 SDB_MUST_USE sdb_status sdb__restore_with_report(const char *backup, const char *path,

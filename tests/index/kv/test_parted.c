@@ -67,6 +67,18 @@ static void expect_restored_from(const char *backup, uint64_t n)
     expect_history(backup, 0, n);
 }
 
+/* The end of a history that was abandoned is restored only on request. */
+static void expect_abandoned(const char *backup)
+{
+    sdb_restore_options o = to_commit(0);
+
+    SAYS(sdb__restore(io, backup, "r.sdb", &o, NULL), SDB_NOTFOUND, "later history");
+    o.allows_partial = 1;
+    OK(sdb__restore(io, backup, "r.sdb", &o, NULL));
+    expect_state("r.sdb", last);
+    OK(sdb__io_remove(io, "r.sdb"));
+}
+
 /*
  * All commits have the same sizes. A backup skips LSNs when it is opened, but the histories that
  * begin with a copy of the closed file have the same ones, and so that copy has no default.
@@ -113,12 +125,13 @@ START_TEST(a_backup_is_rolled_forward_in_its_own_history)
         flavour = 0;
         expect_history("b.sdb", first_history, n);
         flavour = 1000000;
-        expect_restored_from("b1", n);
+        if (n) expect_restored_from("b1", n);
+        else expect_abandoned("b1");
         flavour = 2000000;
         expect_restored_from("b2", n);
     }
     flavour = 1000000;
-    expect_restored_from("c1", 0);
+    expect_abandoned("c1");
     flavour = 2000000;
     expect_restored_from("c2", 0);
     if (!is_copy) expect_restored_from("b.sdb", 0);

@@ -295,14 +295,19 @@ static void run_restore(void)
         branches_followed += result.other_histories != 0;
     } else {
         const bool offers_part = strstr(sdb_errmsg(), "--partial");
+        const bool is_abandoned = strstr(sdb_errmsg(), "later history");
 
-        ck_assert_msg(!is_certain, "a complete restore failed: %s", sdb_errmsg());
+        ck_assert_msg(!is_certain || (is_abandoned && expected != model.count - 1),
+                      "a complete restore failed: %s", sdb_errmsg());
         ck_assert_msg(status == SDB_NOTFOUND || status == SDB_INVALID, "%s", sdb_errmsg());
         IS(sdb__io_open(model.io, "restored", 0, &file), SDB_NOTFOUND);
         IS(sdb__io_open(model.io, "restored.part", 0, &file), SDB_NOTFOUND);
         restores_refused++;
         if (!offers_part) return;
-        expected = restore_partially(backup, options);
+        const int reached = restore_partially(backup, options);
+
+        ck_assert(!is_certain || reached == expected);
+        expected = reached;
     }
     expect_content(expected);
     if (below(3) == 0 && (model.loses_logs || !model.crashed_log))
@@ -334,15 +339,21 @@ START_TEST(restore_gives_the_models_commit_or_fails)
 }
 END_TEST
 
-/* Returns whether the restore has warned. */
+/* Returns whether the restore was refused until it was allowed to be partial. */
 static bool restore_in_place(unsigned backup, uint64_t until_commit)
 {
-    const sdb_restore_options options = {.size = sizeof options, .archive_folder = "arch",
-                                         .until_commit = until_commit};
+    sdb_restore_options options = {.size = sizeof options, .archive_folder = "arch",
+                                   .until_commit = until_commit};
     sdb_restore_result result = {.size = sizeof result};
 
     sdb__clock_sleep_ns(2 * SDB_MS_NS);
-    MUST(sdb__restore(model.io, backup_name(backup), "restored", &options, &result));
+    sdb_status status = sdb__restore(model.io, backup_name(backup), "restored", &options, &result);
+
+    options.allows_partial = status == SDB_NOTFOUND;
+    if (options.allows_partial)
+        status = sdb__restore(model.io, backup_name(backup), "restored", &options, &result);
+    MUST(status);
+    ck_assert_uint_eq(result.log_ends_early, options.allows_partial);
     replace_database((int)result.commit - 1);
     sdb__clock_sleep_ns(2 * SDB_MS_NS);
     return result.log_ends_early;
