@@ -49,7 +49,6 @@ struct export_run {
     struct export_column *columns;
     unsigned count;
     struct export_medium medium;
-    bool has_skipped_row; /* one that an import would skip has been reported */
     struct arena arena;
     struct text_writer out;
     struct arena row_arena;
@@ -131,32 +130,8 @@ static bool export_number(struct export_run *e, unsigned column, sdb_type type)
     return type == SDB_REAL || type == SDB_INTEGER;
 }
 
-/* `sdb import` skips a CSV row of only separators, unlike COPY FROM. */
-static bool import_skips_row(const struct export_run *e)
-{
-    if (e->job->format != EXPORT_CSV || e->job->allows_blank_lines || e->job->null_text)
-        return false;
-    for (unsigned i = 0; i < e->count; i++)
-        if (sdb_stmt_type(e->stmt, i) != SDB_NULL) return false;
-    return e->count > 1;
-}
-
-/* An exact export keeps such a row with "" in a column that reads it as NULL. e->count: none. */
-static unsigned quoted_null_column(const struct export_run *e)
-{
-    for (unsigned i = 0; e->job->is_exact && i < e->count; i++) {
-        const uint8_t type = e->columns[i].reader_type;
-
-        if (type != SDB_READER_TEXT && type != TYPE_INFERRED && !e->columns[i].is_json &&
-            !e->columns[i].is_vector)
-            return i;
-    }
-    return e->count;
-}
-
 static void export_csv_row(struct export_run *e)
 {
-    const unsigned quoted_null = import_skips_row(e) ? quoted_null_column(e) : e->count;
     const size_t from = e->out.buffer.size;
 
     for (unsigned i = 0; i < e->count; i++) {
@@ -164,7 +139,6 @@ static void export_csv_row(struct export_run *e)
         sdb_slice text;
 
         if (i) sdb__write_bytes(&e->out, &e->job->separator, 1);
-        if (i == quoted_null) write_text(&e->out, "\"\"");
         if (type == SDB_NULL && e->job->null_text) write_text(&e->out, e->job->null_text);
         if (type == SDB_NULL || export_number(e, i, type)) continue;
         text = sdb_stmt_text(e->stmt, i);
@@ -453,11 +427,7 @@ static sdb_status report_export_losses(struct export_run *e)
         e->columns[i].has_loss = true;
         TRY(report_export_loss(e->job, name_exported_cell(e, i, FAIL(SDB_INVALID, "%s", cause))));
     }
-    if (e->has_skipped_row || !import_skips_row(e) || quoted_null_column(e) < e->count)
-        return SDB_OK;
-    e->has_skipped_row = true;
-    return report_export_loss(e->job, FAIL(SDB_INVALID, "row %" PRIu64 " has only NULLs, so an "
-                                           "import needs --keep-empty-rows", e->job->rows + 1));
+    return SDB_OK;
 }
 
 /* This is never an error, because the values still load into a table that has the types. */

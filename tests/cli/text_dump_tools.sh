@@ -100,7 +100,7 @@ refuses_plain()
     rm -rf odd
     ldb --db=odd --create_if_missing --hex put "0x$2" "0x$3" >/dev/null
     ldb --db=odd dump >odd.out
-    run "$sdb" import odd.sdb k odd.out --format ldb
+    run "$sdb" import odd.sdb k odd.out --format ldb --force
     like "$status:$err" "1:*$1*--hex*" "refused: $1"
 }
 
@@ -116,7 +116,7 @@ test_rocksdb()
         # shellcheck disable=SC2086 # the option may be empty
         {
             ldb --db="$db" dump $option >dumped
-            run "$sdb" import r.sdb k dumped --format ldb $ours
+            run "$sdb" import r.sdb k dumped --format ldb $ours --force
             "$sdb" export r.sdb k - --format ldb $ours >exported
             run sh -c 'ldb --db=back --create_if_missing load $0 <exported' "$option"
         }
@@ -126,7 +126,7 @@ test_rocksdb()
     ldb --db=binary scan --hex | "$sdb" import scan.sdb k - --format ldb-scan --hex >/dev/null
     is "$("$sdb" export scan.sdb k - --format ldb --hex)" "$(ldb --db=binary dump --hex)" \
         "ldb scan --hex is read"
-    ldb --db=text scan --to=c | "$sdb" import scan.sdb t - --format ldb-scan >/dev/null 2>&1
+    ldb --db=text scan --to=c | "$sdb" import scan.sdb t - --format ldb-scan --force >/dev/null
     is "$("$sdb" kv scan --raw scan.sdb t | tr '\t\n' '=,')" 'a=1,b c=,' "so is a plain scan"
 
     refuses_plain 'contains newlines' 61 310a32

@@ -116,10 +116,10 @@ refused 'is dupsort,reversedup, but' k bad
 
 # ---- ldb ----------------------------------------------------------------------------------------
 printf ' ==> \na ==> x : y\r\nKeys in range: 2\n' >dump
-imports '= 61=78203a20790d' "a plain dump keeps CR" dump --format ldb
-like "$err" "*cuts each value at its first NUL" "and warns of what it cannot see"
+refused 'cuts each value at its first NUL*--force' k dump --format ldb
+imports '= 61=78203a20790d' "a plain dump keeps CR" dump --format ldb --force
 sed 's/$/\r/' dump >bad
-refused 'CR could be data' k bad --format ldb
+refused 'CR could be data' k bad --format ldb --force
 printf '0x61 ==> 0x\n' >scan
 refused 'lacks the trailer' k scan --format ldb --hex
 imports '61=' "ldb-scan needs no trailer" scan --format ldb-scan --hex
@@ -131,7 +131,7 @@ refused 'last line has no newline' k bad --format ldb --hex
 printf 'a : b ==> c\n' >bad
 refused 'could be the separator' k bad --format ldb-scan
 printf 'a ==> ==> b\nKeys in range: 1\n' >bad
-refused 'occurs twice' k bad --format ldb
+refused 'occurs twice' k bad --format ldb --force
 printf 'a ==> ==> 0x62\nKeys in range: 1\n' >dump
 imports '61203d3d3e=62' "a value in hex settles the split" dump --format ldb --value-hex
 cat dump dump >bad
@@ -197,7 +197,7 @@ like "$out" "*database=two*" "--mdb-named names a single keyspace"
 run "$sdb" export all.sdb - --format mdb --mdb-flags tow=dupsort
 like "$status:$err" "1:*no such keyspace: tow*" "--mdb-flags checks its keyspace"
 run "$sdb" all.sdb 'export two shell.out --format ldb --key-hex' \
-    'import copy shell.out --format ldb --key-hex'
+    'import copy shell.out --format ldb --key-hex --force'
 is "$status:$("$sdb" kv get all.sdb copy b)" 0:2 "the shell has the same options"
 
 for words in 'export all.sdb two - --format mdb --mdb-flags sorted' \

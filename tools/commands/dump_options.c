@@ -65,7 +65,7 @@ int dump_options_for_import(const struct tool *tool, const struct args *args, co
 
     config->text = (struct text_dump_config){.key_hex = args_any(args, "hex,key-hex"),
                                              .value_hex = args_any(args, "hex,value-hex"),
-                                             .allows_hex_text = args_has(args, OPTION_FORCE),
+                                             .is_forced = args_has(args, OPTION_FORCE),
                                              .has_keyspace = keyspace != NULL};
     if (dump_options_check(tool, args, config->format)) return STATUS_MISUSED;
     if (rows_format_is_text_dump(config->format) && args_has(args, OPTION_LINE_END))

@@ -65,12 +65,13 @@ static enum rows_answer check_first_line(struct rows *rows)
         return rows__fatal(rows, "the byte order mark could be part of the first key; " USE_HEX);
     key_hex = config->key_hex || is_ldb_hex(row.key);
     value_hex = config->value_hex || is_ldb_hex(row.value);
-    if (!config->allows_hex_text && (key_hex != config->key_hex || value_hex != config->value_hex))
+    if (!config->is_forced && (key_hex != config->key_hex || value_hex != config->value_hex))
         return rows__fatal(rows, "this looks like hex; add %s to decode it, or --force to store "
                            "the text",
                            !value_hex ? "--key-hex" : !key_hex ? "--value-hex" : "--hex");
-    if (!config->value_hex)
-        rows__warn(rows, "warning: without --hex, ldb silently cuts each value at its first NUL");
+    if (!config->value_hex && !config->is_forced)
+        return rows__fatal(rows, "plain ldb output cuts each value at its first NUL; " USE_HEX
+                           ", or add --force if no value has one");
     return ROWS_ROW;
 }
 

@@ -56,7 +56,7 @@ enum key_order { KEY_ORDER_REFUSE, KEY_ORDER_CONVERT, KEY_ORDER_BYTEWISE };
 
 struct text_dump_config {
     bool key_hex, value_hex; /* ldb */
-    bool allows_hex_text;    /* ldb: a plain key or value may look like 0x00FF */
+    bool is_forced;          /* ldb: values may be plain, and plain text may look like 0x00FF */
     bool has_keyspace;       /* mdb: the caller names the keyspace, so names are ignored */
     enum key_order key_order;
 };

@@ -377,13 +377,26 @@ static bool is_blank_line(sdb_reader *r, const struct csv_row *row)
     return true;
 }
 
-/* Spreadsheets save rows that were only formatted as separators without text. */
+/* Whether the last row is from a workbook, ends with CR LF, or lies between titles and footers. */
+static bool is_from_spreadsheet(const sdb_reader *r, const struct csv_row *row)
+{
+    const struct sdb_input *in = &r->input;
+
+    return in->stream.is_sheet || r->layout.header_line > 1 || reader_options(r)->skip_footer ||
+           memchr(in->data + in->at - row->size, '\r', row->size);
+}
+
+/*
+ * Spreadsheets save rows that were only formatted as separators without text. In other files,
+ * such as sdb's exports, those are rows of NULLs.
+ */
 static bool is_empty_row(sdb_reader *r, const struct csv_row *row)
 {
     if (r->phase == PHASE_TEXT || reader_options(r)->flags & SDB_IMPORT_KEEP_EMPTY_ROWS)
         return false;
     for (const struct text_cell *cell = row->cells; cell < row->cells + row->count; cell++)
         if (cell->size || (cell->kind == CELL_QUOTED && !r->layout.quotes_all)) return false;
+    if (!is_from_spreadsheet(r, row)) return false;
     tally_add(&r->pass.empty_rows, r->line);
     return true;
 }

@@ -57,6 +57,8 @@ const struct reader_case reader_cases[] = {
     {FILE_OF("a,n\nx,1\nTotal,1\n"), "", "a TEXT,n INTEGER;x|1;Total|1", "looks like a total"},
     {FILE_OF("id,name\n1,tea,x\n"), "", NULL, "line 2: found 3 columns"},
     {FILE_OF("id,name\n1,tea\n2,a,b\n3\n"), "keep-going=true", TEA, "skipped line 4"},
+    {FILE_OF("a,b\n1,x\n,\n"), "", "a INTEGER,b TEXT;1|x;NULL|NULL", NULL},
+    {FILE_OF("id,name\r\n1,tea\r\n,\r\n"), "", TEA, "1 empty row"},
     {FILE_OF("a,b\n1\n,\n"), "pad-rows=1 keep-empty-rows=1", "a INTEGER,b TEXT;1|NULL;NULL|NULL",
      "1 short row"},
     /* quotes */

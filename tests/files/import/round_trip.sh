@@ -124,8 +124,11 @@ run "$sdb" :memory: "CREATE TABLE t(m DATETIME, d DATE, f BOOLEAN, n NUMERIC, c 
     COPY t TO 'yes.csv' (EXACT); COPY t FROM 'yes.csv'; SELECT count(*) FROM t
     GROUP BY m, d, f, n, c, s, v"
 is "$out$err" "2sdb: COPY: $lost \"s\"$advice" "but takes the values that an import keeps"
-run "$sdb" export t.sdb no.csv --query 'SELECT s, j FROM t' --exact
-like "$status:$err" '1:*row 1*--keep-empty-rows*' "csv refuses a row of NULLs in text columns"
+"$sdb" export t.sdb nulls.csv --query "SELECT 'x' AS a, 'y' AS b UNION ALL SELECT NULL, NULL" \
+    >/dev/null
+"$sdb" import nulls.sdb nulls.csv --table t >/dev/null 2>&1
+is "$("$sdb" nulls.sdb 'SELECT count(*), count(a), count(b) FROM t')" "2|1|1" \
+    "csv keeps a row of NULLs in text columns"
 ok "a refusal leaves no file" test -z "$(find . -name 'no.*')"
 run "$sdb" export t.sdb loose.jsonl --table t
 like "$status:$err" '0:*column "b"*use --exact-blobs*' "without --exact, a loss is a warning"
