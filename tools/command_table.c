@@ -53,6 +53,8 @@ static const char export_details[] =
     "--collection writes Extended JSON, as json or jsonl.\n"
     "A graph is written as graphml or dot; --graph names it, unless it is the default one.\n"
     "--table with .lp or --format influx writes InfluxDB line protocol.\n"
+    "With --keep-going, those two formats leave out what they cannot hold, instead of failing:\n"
+    "control characters in graphml, and rows without a metric in line protocol.\n"
     "--table and --query write csv, tsv, json, jsonl or xlsx. In csv and tsv, NULL is an empty\n"
     "cell, a blob is \\x and hex digits, and text that a spreadsheet would run as a formula gets\n"
     "a leading apostrophe, unless --raw is given. They also write parquet, whose --compression\n"
@@ -66,7 +68,8 @@ static const char export_details[] =
     "  dump      Binary, with checksums. Without KEYSPACE, exports all keyspaces.\n"
     "  sqlite    An SQLite database with all tables, indexes, views and triggers (also\n"
     "            --sqlite). ENGINE is omitted, and sdb's own types become INT or TEXT.\n"
-    "            Indexes with USING are reported and skipped.\n"
+    "            Indexes with USING are reported and skipped. A maintained view becomes an\n"
+    "            ordinary view, and an on-demand view or a rollup becomes a table.\n"
     "  mdb       Input for LMDB's mdb_load, in hex; mdb-print is its printable form. Without\n"
     "            KEYSPACE, each keyspace becomes a named database.\n"
     "  ldb       Input for RocksDB's ldb load. Give both programs --hex.\n"
@@ -160,7 +163,8 @@ static const struct command transfer_subcommands[] = {
      cmd_import_any},
     {"export", "FILE [KEYSPACE] TARGET",
      "Export a table, a query, a keyspace or the whole database",
-     export_details, ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT_CLIENT, 2, 3,
+     export_details,
+     ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT(KEEP_GOING) | ACCEPT_CLIENT, 2, 3,
      cmd_export_any},
     {"encrypt", "FILE",
      "Encrypt a database",

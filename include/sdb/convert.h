@@ -70,7 +70,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_convert_into(const char *path, sdb_db *db,
 
 /*
  * Returns a read-only handle on such a copy, which is an unlinked file in $TMPDIR or /tmp. It does
- * not follow later changes. *out_db is owned: sdb_close.
+ * not follow later changes. If it has skipped an object, a backup or dump of the handle fails with
+ * SDB_INVALID, and so does a query of a skipped table. *out_db is owned: sdb_close.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_convert_open(const char *path,
                                                  const sdb_convert_options *options,

@@ -93,7 +93,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_kinds_omitted(sdb_db *db, sdb_copy_format fo
 SDB_API SDB_MUST_USE sdb_status sdb_keyspace_omitted(sdb_db *db, const char *keyspace_name,
                                                      sdb_omission_fn fn, void *context);
 
-/* SDB_INVALID if any copy would lack committed rows, which are those of sharded keyspaces. */
+/* SDB_INVALID if any copy would lack data: sharded keyspaces, or what sdb_convert_open skipped. */
 SDB_API SDB_MUST_USE sdb_status sdb_kinds_require_local(sdb_db *db);
 
 /* Sets the callback that learns what VACUUM INTO left out. Without one, it makes the test above. */

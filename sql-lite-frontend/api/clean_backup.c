@@ -20,6 +20,7 @@
 #include "index/kv/core/database.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/log_archive.h"
+#include "index/kv/core/missing_objects.h"
 #include "index/kv/extras/clean_copy.h"
 #include "index/model/data_kind.h"
 #include "index/model/model_deleted.h"
@@ -273,6 +274,7 @@ sdb_status sdb_backup_to_memory(sdb_db *db, unsigned flags, sdb_image_fn allocat
     if (!db || !allocate) return FAIL(SDB_INVALID, "sdb_backup_to_memory: an argument is NULL");
     if (flags & ~(unsigned)SDB_BACKUP_READONLY)
         return FAIL(SDB_INVALID, "sdb_backup_to_memory: unknown flags 0x%x", flags);
+    TRY(sdb__db_require_whole(db));
     TRY(prepare_source(db, !(flags & SDB_BACKUP_READONLY), &purge));
     TRY(sdb__clean_copy_to_memory(
         db, allocate, context,

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "engine/text/utf8.h"
+#include "index/kv/core/missing_objects.h"
 #include "sql-lite-frontend/kinds/kind_walk.h"
 
 enum { NAMES_SHOWN = 10, NAME_BYTES_SHOWN = 256 };
@@ -140,6 +141,7 @@ sdb_status sdb_kinds_require_local(sdb_db *db)
     sdb_status status = sdb__walk_begin_db(&omission.walk, db);
     const struct data_kind *kind;
 
+    if (status == SDB_OK) status = sdb__db_require_whole(db);
     for (size_t i = 0; status == SDB_OK && refusal == SDB_OK && (kind = sdb__kind_at(i)); i++)
         if (kind->remote_noun) status = report_kind(&omission, kind);
     return sdb__walk_end(&omission.walk, status == SDB_OK ? refusal : status);

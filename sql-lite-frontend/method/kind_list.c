@@ -10,7 +10,7 @@ static const char *const no_names[] = {NULL};
 const struct data_kind sdb__kind_tables = {KIND_SQLITE_FACTS("tables"), .methods = no_names};
 static const struct data_kind lsm_tables = {KIND_TABLE_FACTS("lsm-tables"), .methods = no_names};
 static const struct data_kind materialized_views = {
-    KIND_FACTS("materialized-views"), .methods = no_names,
+    KIND_TABLE_FACTS("materialized-views"), .methods = no_names,
     .rebuild = "REFRESH MATERIALIZED VIEW main.@"};
 /* Only their definitions: a program's module keeps its data in ordinary tables. */
 const struct data_kind sdb__kind_module_tables = {

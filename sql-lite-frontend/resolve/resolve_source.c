@@ -10,6 +10,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/missing_objects.h"
 #include "sql-lite-frontend/expr/name_guard.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/schema_trust.h"
@@ -274,6 +275,16 @@ static bool is_target(const struct select *core, const struct source *source)
     return !core->result.count && (source == core->from.first || MUTANT(using_takes_no_file));
 }
 
+static void refuse_missing_rows(struct resolver *r, const struct source *source,
+                                const struct table *table)
+{
+    sdb_db *db = r->schema->sql->databases[table->database].db;
+
+    for (const struct missing_object *m = sdb__db_missing(db); m; m = m->next)
+        if (m->lacks_rows && sdb__name_compare(m->table, table->name) == 0)
+            sdb__parse_fail(r->p, SDB_INVALID, source->at, "%s", m->message);
+}
+
 void sdb__resolve_source(struct resolver *r, struct source *source, struct select *core)
 {
     struct table *table = NULL;
@@ -328,6 +339,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
             return;
         }
         session_note_read(r->schema->sql, table ? table->database : place);
+        if (table) refuse_missing_rows(r, source, table);
         if (table && table->is_view) resolve_view(r, source, table);
         if (table && source->indexed_by) find_index(r, source, table);
     }

@@ -72,7 +72,10 @@ is "$status" 2 "tables go into no keyspace"
 sqlite3 v.db "CREATE TABLE t(a); INSERT INTO t VALUES(1);
     CREATE VIRTUAL TABLE words USING fts4(text, compress=trim, uncompress=trim)"
 run "$sdb" import v.sdb v.db
-like "$status:$err" "0:*skipped virtual table words:*" "a compressed table is named and left out"
+like "$status:$err:$("$sdb" v.sdb .tables)" "1:*cannot import virtual table words:*--keep-going*:" \
+    "a table that sdb cannot hold fails the import"
+run "$sdb" import v.sdb v.db --keep-going
+like "$status:$err" "0:*skipped virtual table words:*" "--keep-going names it and leaves it out"
 is "$("$sdb" v.sdb .tables | xargs)" "t words_content" "with its index, but not its text"
 "$sdb" typed.sdb "CREATE TABLE t(j TEXT, day DATE, ok BOOLEAN) STRICT;
     INSERT INTO t VALUES ('[1]', '2024-01-31', true); CREATE INDEX i ON t(jsonb_extract(j, '\$'))"
@@ -105,11 +108,37 @@ sqlite3 s.db "CREATE TABLE t(a INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE t;
     CREATE TABLE mail_accounts(name);
     INSERT INTO mail_accounts VALUES('ada'); CREATE TABLE posts(t);
     CREATE TRIGGER note AFTER INSERT ON posts BEGIN INSERT INTO mail VALUES(new.t); END"
-run "$sdb" import s.sdb s.db
-like "$status:$err" "0:*skipped trigger note, which depends on mail" \
+run "$sdb" import s.sdb s.db --keep-going
+like "$status:$err" "0:*skipped trigger note: it depends on mail" \
     "a trigger that needs a skipped table is left out, too"
 is "$("$sdb" s.sdb "INSERT INTO posts VALUES(1)" "SELECT name FROM mail_accounts")" "ada" \
     "but no table that is only named like one of its own"
+sqlite3 shadow.db "CREATE VIRTUAL TABLE mail USING fts4(body); CREATE TABLE t(mail_content);
+    INSERT INTO t VALUES(5); CREATE VIEW v AS SELECT mail_content FROM t"
+run "$sdb" import shadow.sdb shadow.db
+is "$status:$("$sdb" shadow.sdb 'SELECT * FROM v')" 0:5 "a view may use the name of a shadow table"
+sqlite3 shadow.db "CREATE INDEX by_body ON mail_content(c0body)"
+run "$sdb" import indexed.sdb shadow.db
+like "$status:$err" "1:*cannot import index by_body*mail_content*" "an index of one is refused"
+
+"$sdb" views.sdb <<'END' >/dev/null
+CREATE TABLE sale(shop TEXT, amount INT);
+INSERT INTO sale VALUES ('a', 1), ('a', 2);
+CREATE MATERIALIZED VIEW total(shop, n) AS SELECT shop, sum(amount) FROM sale GROUP BY shop;
+CREATE INDEX by_total ON total(n);
+CREATE MATERIALIZED VIEW "mon day" REFRESH ON DEMAND AS SELECT sum(amount) AS "n""" FROM sale;
+CREATE VIEW growth AS SELECT n - "n""" FROM total, "mon day";
+INSERT INTO sale VALUES ('a', 4);
+END
+"$sdb" export views.sdb views.db >/dev/null 2>&1
+"$sdb" views.sdb .dump --sqlite 2>/dev/null | sqlite3 views_dumped.db
+for file in views.db views_dumped.db; do
+    run sqlite3 $file "INSERT INTO sale VALUES ('a', 8); SELECT * FROM total, [mon day], growth"
+    is "$out" "a|15|3|12" "$file has materialized views, and the views that read them"
+done
+"$sdb" views.sdb "CREATE VIEW newer AS SELECT shop::TEXT FROM sale"
+run "$sdb" export views.sdb newer.db
+like "$status:$err" "1:*SQLite cannot create view newer*" "a view that SQLite refuses is named"
 
 # What only sdb has; and what only looks like it.
 "$sdb" own.sdb <<'END'

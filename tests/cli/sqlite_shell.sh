@@ -123,14 +123,26 @@ like "$status:$err" '1:*cannot open "nothing.sql"*' "a script that is not there 
 run "$sdb" t.sdb ".output /nowhere/x"
 like "$status:$err" '1:*cannot write "/nowhere/x"*' "and a file that cannot be written"
 
-printf 'id,name\n1,"a ""q"""\n2,b"c\n3\n4,5,6\n' >rows.csv
+printf 'id,name\n1,"a ""q"""\n2,b"c\n3\n4,5,\n' >rows.csv
 run "$sdb" t.sdb ".import --csv rows.csv u" "SELECT *, name IS NULL FROM u"
 is "$out" '1|a "q"|0
 2|b"c|0
 3||1
 4|5|0' ".import makes a table"
 is "$err" "rows.csv:4: expected 2 columns but found 1 - filling the rest with NULL
-rows.csv:5: expected 2 columns but found 3 - extras ignored" "and says what it did with short rows"
+rows.csv:5: expected 2 columns but found 3 - the extras are empty" "and reports uneven rows"
+printf '5,a,b\n6,c\n' >long.csv
+run "$sdb" t.sdb ".import --csv long.csv u"
+like "$status:$err:$("$sdb" t.sdb "SELECT id FROM u WHERE id > '4'")" \
+    "1:long.csv:1: expected 2 columns but found 3; *1 rows of long.csv could not be imported:6" \
+    "a row with too many values is refused"
+run "$sdb" t.sdb ".import --csv '|echo 7,d; exit 3' u"
+like "$status:$err:$("$sdb" t.sdb "SELECT count(*) FROM u")" "1:*exited with status 3*:5" \
+    "nothing is imported from a command that fails"
+run "$sdb" t.sdb ".once '|cat >/dev/null; exit 4'" .dump
+like "$status:$err" "1:*exited with status 4*" "a dump into a command that fails is an error"
+run "$sdb" t.sdb ".read '|echo .print part; exit 5'"
+like "$status:$out:$err" "1:part:*exited with status 5*" "so is a script from one"
 printf '7|seven\n7|again\n8|eight\n' >rows.txt
 run "$sdb" t.sdb "CREATE TABLE v(id INTEGER PRIMARY KEY, name)"
 run "$sdb" t.sdb ".import rows.txt v"

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "index/kv/core/missing_objects.h"
 #include "index/kv/db/content_features.h"
 #include "sql-lite-frontend/api/clean_dump.h"
 #include "tools/formats/columns.h"
@@ -516,9 +517,9 @@ static int leave_out_deleted(struct export *job, const char *keyspace)
 
     if (status == SDB_OK) return STATUS_DONE;
     if (status == SDB_CANCELLED || status == SDB_NOMEM) return tool_fail_status(job->tool, status);
-    tool_note("sdb: warning: the export may include deleted rows: %s",
-              status == SDB_FULL ? "TMPDIR has no room to remove them" : sdb_errmsg());
-    return STATUS_DONE;
+    return tool_fail(job->tool, "the export would include deleted rows: %s; the shell's .dump "
+                     "writes none", status == SDB_FULL ? "TMPDIR has no room to remove them"
+                                                       : sdb_errmsg());
 }
 
 static int export_entries(struct export *job, const char *keyspace)
@@ -553,6 +554,7 @@ int export_from(struct tool *tool, sdb_db *db, const struct args *args, const ch
         return dump_options_check(tool, args, FORMAT_NONE)
                    ? STATUS_MISUSED : export_table(tool, db, args, table, target);
     done = take_options(&job, keyspace);
+    if (!done && sdb__db_require_whole(db) != SDB_OK) done = tool_fail_status(tool, SDB_INVALID);
     job.out.limit = (size_t)16 << 30;
     if (!done && job.format == FORMAT_SQLITE) {
         done = sqlitefile_export(tool, db, target, args_has(args, OPTION_FORCE),

@@ -602,7 +602,7 @@ static int import_keyspaces(struct tool *tool, sdb_db **db, const struct import_
     job->label = strcmp(source, "-") == 0 ? "standard input" : source;
     done = take_options(job, &config);
     if (!done && config.format == FORMAT_SQLITE) {
-        done = sqlitefile_import(tool, db, source, args_has(args, OPTION_JSON));
+        done = sqlitefile_import(tool, db, source, job->keep_going, args_has(args, OPTION_JSON));
         goto out;
     }
     if (done) goto out;

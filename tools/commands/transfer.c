@@ -36,6 +36,8 @@ static int run_transfer(struct tool *tool, const struct args *args, bool is_impo
         return STATUS_FAILED;
     if ((transfer || args_any(args, "table,query")) && dump_options_check(tool, args, FORMAT_NONE))
         return STATUS_MISUSED;
+    if (!is_import && !transfer && args_has(args, OPTION_KEEP_GOING))
+        return tool_misuse(tool, "--keep-going applies only to graphml and line protocol");
     if (tool_is_url(args->operand[0].text)) return transfer_with_server(tool, args);
     if (transfer) return transfer->run(tool, args);
     return is_import ? cmd_import(tool, args) : cmd_export(tool, args);

@@ -14,6 +14,7 @@
  */
 #include "tools/formats/plaintable.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -298,4 +299,27 @@ void plaintable_write_entry(struct bytebuf *out, const char *name, const char *d
     bytebuf_add_text(out, "0,");
     bytebuf_add_quoted_text(out, definition, '\'');
     bytebuf_add_text(out, ");\nPRAGMA writable_schema=OFF;\n");
+}
+
+void plaintable_write_definition_query(struct bytebuf *out, const char *name)
+{
+    bytebuf_add_text(out, "SELECT printf('CREATE TABLE \"%w\"(%s)', ");
+    bytebuf_add_quoted_text(out, name, '\'');
+    bytebuf_add_text(out, ", group_concat(printf('\"%w\"', name), ', ')) FROM pragma_table_info(");
+    bytebuf_add_quoted_text(out, name, '\'');
+    bytebuf_add_text(out, ", 'main')");
+}
+
+static const char create_materialized[] = "CREATE MATERIALIZED ";
+
+bool plaintable_is_materialized(const char *definition)
+{
+    return strncmp(definition, create_materialized, strlen(create_materialized)) == 0;
+}
+
+void plaintable_write_view(struct bytebuf *out, const char *definition)
+{
+    assert(plaintable_is_materialized(definition));
+    bytebuf_add_text(out, "CREATE ");
+    bytebuf_add_text(out, definition + strlen(create_materialized));
 }

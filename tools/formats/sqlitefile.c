@@ -12,6 +12,7 @@
  */
 #include "tools/formats/sqlitefile.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,9 +33,9 @@
 enum { POLL = 1000 }; /* rows between looks at the clock, and for Ctrl-C */
 
 #define SCHEMA                                                                                     \
-    "SELECT type, name, sql FROM sqlite_schema WHERE sql NOT NULL AND name NOT LIKE 'sqlite\\_%' " \
-    "ESCAPE '\\' ORDER BY instr('table index view trigger', iif(type = 'index' AND tbl_name IN " \
-    "(SELECT name FROM sqlite_schema WHERE type = 'view'), 'trigger', type))"
+    "SELECT type, name, sql, tbl_name FROM sqlite_schema WHERE sql NOT NULL AND name NOT LIKE "    \
+    "'sqlite\\_%' ESCAPE '\\' ORDER BY instr('table index view trigger', iif(type = 'index' AND "  \
+    "tbl_name IN (SELECT name FROM sqlite_schema WHERE type = 'view'), 'trigger', type))"
 
 int sqlitefile_fail(const struct copy *c)
 {
@@ -62,7 +63,7 @@ static int read_lite(struct copy *c, const char *select, unsigned columns, take_
     if (sqlite3_prepare_v2(c->lite, select, -1, &stmt, NULL) != SQLITE_OK)
         return sqlitefile_fail(c);
     while (good && (answer = sqlite3_step(stmt)) == SQLITE_ROW) {
-        const char *texts[3] = {NULL};
+        const char *texts[4] = {NULL};
 
         for (unsigned i = 0; i < columns; i++)
             texts[i] = (const char *)sqlite3_column_text(stmt, (int)i);
@@ -81,7 +82,7 @@ static int read_sdb(struct copy *c, const char *select, unsigned columns, take_f
 
     if (status != SDB_OK) return tool_fail_status(c->tool, status);
     while (good && (status = sdb_stmt_step(stmt)) == SDB_OK) {
-        char *texts[3] = {NULL};
+        char *texts[4] = {NULL};
 
         for (unsigned i = 0; i < columns; i++) {
             sdb_slice text = sdb_stmt_text(stmt, i);
@@ -121,8 +122,9 @@ static bool take_object(struct copy *c, const char *const *texts)
     if (!objects) return false;
     c->objects = objects;
     o = &objects[c->count++];
-    *o = (struct object){strdup(texts[0]), strdup(texts[1]), strdup(texts[2]), false, false};
-    return o->type && o->name && o->sql;
+    *o = (struct object){strdup(texts[0]), strdup(texts[1]), strdup(texts[2]),
+                         .table = strdup(texts[3] ? texts[3] : texts[1])};
+    return o->type && o->name && o->sql && o->table;
 }
 
 static bool take_column(struct copy *c, const char *const *texts)
@@ -311,7 +313,7 @@ static bool add_numbers(struct copy *c, const char *table)
     return good;
 }
 
-static int copy_rows(struct copy *c, const char *table)
+static int copy_rows(struct copy *c, const char *table, bool keeps_rowids)
 {
     struct bytebuf select = {0}, insert = {0}, columns = {0};
     int done;
@@ -321,7 +323,7 @@ static int copy_rows(struct copy *c, const char *table)
     bytebuf_add_quoted_text(&columns, table, '\'');
     bytebuf_add_text(&columns, ") WHERE hidden = 0");
     done = read_texts(c, bytebuf_text(&columns), 1, take_column);
-    if (!done && !add_numbers(c, table)) done = tool_fail(c->tool, "out of memory");
+    if (!done && keeps_rowids && !add_numbers(c, table)) done = tool_fail(c->tool, "out of memory");
     write_copying(c, table, &select, &insert);
     if (!done && (select.failed || insert.failed))
         done = tool_fail(c->tool, "out of memory");
@@ -338,7 +340,7 @@ static int copy_table_rows(struct copy *c, const struct object *table)
     const bool has_vectors = c->import && plaintable_has_vector_column(table->sql);
     int done = has_vectors ? run(c, "PRAGMA ignore_check_constraints = ON") : STATUS_DONE;
 
-    if (!done) done = copy_rows(c, table->name);
+    if (!done) done = copy_rows(c, table->name, true);
     return !done && has_vectors ? run(c, "PRAGMA ignore_check_constraints = OFF") : done;
 }
 
@@ -347,14 +349,47 @@ int sqlitefile_copy_query(struct copy *c, const char *select, const char *insert
     return (c->import ? copy_in : copy_out)(c, select, insert);
 }
 
+int sqlitefile_copy_result(struct copy *c, const char *name)
+{
+    struct bytebuf select = {0};
+    int done;
+
+    forget_columns(c);
+    plaintable_write_definition_query(&select, name);
+    done = select.failed ? tool_fail(c->tool, "out of memory")
+                         : read_sdb(c, bytebuf_text(&select), 1, take_column);
+    bytebuf_done(&select);
+    if (!done) done = run(c, c->columns[0]);
+    return done ? done : copy_rows(c, name, false);
+}
+
 /* ---- all of it ---------------------------------------------------------------------------- */
 
-/* The skipped table that a view or a trigger names; NULL: none. */
-static const char *needs_skipped(const struct copy *c, const struct object *o)
+int sqlitefile_skip(const struct copy *c, struct object *o, const char *reason)
 {
-    for (size_t i = 0; i < c->count; i++)
-        if (c->objects[i].is_skipped && tool_has_word(o->sql, c->objects[i].name))
-            return c->objects[i].name;
+    const char *kind = vtab_is_definition(o->sql) ? "virtual table" : o->type;
+
+    assert(c->import);
+    if (!c->keeps_going)
+        return tool_fail(c->tool, "cannot import %s %s: %s; --keep-going imports the rest", kind,
+                         o->name, reason);
+    tool_note("sdb: skipped %s %s: %s", kind, o->name, reason);
+    o->is_skipped = true;
+    return STATUS_DONE;
+}
+
+/* The table or view without which the target cannot hold an index, view or trigger, or NULL. */
+static const char *find_lacking(const struct copy *c, const struct object *o)
+{
+    const bool is_index = strcmp(o->type, "index") == 0;
+
+    for (const struct object *other = c->objects; other < c->objects + c->count; other++) {
+        const bool is_on_it = other != o && strcasecmp(o->table, other->name) == 0;
+
+        if (other->is_skipped && !is_index && tool_has_word(o->sql, other->name))
+            return other->name;
+        if (other->is_not_stored && is_on_it && (c->import || is_index)) return other->name;
+    }
     return NULL;
 }
 
@@ -436,27 +471,55 @@ static int export_index(const struct copy *c, const struct object *index)
 
 /* ---- other objects ------------------------------------------------------------------------ */
 
+/* A maintained view becomes an ordinary one, which SQLite also keeps up to date. */
+static int export_definition(const struct copy *c, struct object *o)
+{
+    struct bytebuf text = {0};
+    int code;
+
+    o->is_not_stored = plaintable_is_materialized(o->sql);
+    if (o->is_not_stored) plaintable_write_view(&text, o->sql);
+    if (text.failed) code = SQLITE_NOMEM;
+    else code = sqlite3_exec(c->lite, o->is_not_stored ? bytebuf_text(&text) : o->sql, NULL, NULL,
+                             NULL);
+    bytebuf_done(&text);
+    if (code == SQLITE_NOMEM) return tool_fail(c->tool, "out of memory");
+    if (code != SQLITE_ERROR) return code == SQLITE_OK ? STATUS_DONE : sqlitefile_fail(c);
+    return tool_fail(c->tool, "SQLite cannot create %s %s: %s; change or drop it in a copy of the "
+                     "database, and export that", o->type, o->name, sqlite3_errmsg(c->lite));
+}
+
+static int skip_dependent(const struct copy *c, struct object *o, const char *lacking)
+{
+    char reason[300];
+
+    (void)snprintf(reason, sizeof reason, "it depends on %.256s", lacking);
+    if (c->import) return sqlitefile_skip(c, o, reason);
+    tool_note("sdb: skipped index %s: SQLite cannot index the view %s", o->name, lacking);
+    return STATUS_DONE;
+}
+
 static int copy_object(struct copy *c, struct object *o)
 {
     bool table = strcmp(o->type, "table") == 0;
-    const char *skipped;
+    const char *lacking;
     int done;
 
-    if (strstr(o->sql, "CREATE MATERIALIZED VIEW ") == o->sql) o->is_skipped = true;
-    if (o->is_skipped || vtab_is_definition(o->sql)) return STATUS_DONE;
+    if (o->is_not_stored || vtab_is_definition(o->sql)) return STATUS_DONE;
     if (vtab_is_method_index(o->sql)) {
         tool_note("sdb: skipped index %s: SQLite has no CREATE INDEX ... USING", o->name);
         return STATUS_DONE;
     }
+    if (vtab_is_on_demand_view(o->sql)) {
+        c->tables++;
+        return sqlitefile_copy_result(c, o->name);
+    }
+    lacking = table ? NULL : find_lacking(c, o);
+    if (lacking) return skip_dependent(c, o, lacking);
     if (!c->import && plaintable_is_standard(o->sql))
         return tool_fail(c->tool, PLAINTABLE_STANDARD_MESSAGE, o->name);
-    skipped = table ? NULL : needs_skipped(c, o);
-    if (skipped) {
-        tool_note("sdb: skipped %s %s, which depends on %s", o->type, o->name, skipped);
-        return STATUS_DONE;
-    }
     if (!c->import && strcmp(o->type, "index") == 0) return export_index(c, o);
-    done = table && !c->import ? define_plain(c, o) : run(c, o->sql);
+    done = c->import ? run(c, o->sql) : table ? define_plain(c, o) : export_definition(c, o);
     if (done || !table) return done;
     c->tables++;
     return copy_table_rows(c, o);
@@ -473,12 +536,12 @@ static int copy_sequences(struct copy *c)
     if (!done) done = read_sdb(c, names, 1, take_column);
     if (done || c->column_count < 2) return done;
     done = run(c, "DELETE FROM sqlite_sequence");
-    return done ? done : copy_rows(c, "sqlite_sequence");
+    return done ? done : copy_rows(c, "sqlite_sequence", true);
 }
 
 static int copy_all(struct copy *c)
 {
-    int done = read_texts(c, SCHEMA, 3, take_object);
+    int done = read_texts(c, SCHEMA, 4, take_object);
 
     if (!done) done = run(c, "PRAGMA foreign_keys = 0; PRAGMA loading_dump = OFF; BEGIN");
     for (size_t i = 0; i < c->count && !done; i++)
@@ -528,6 +591,7 @@ static int copy_file(struct copy *c, sdb_db *db, bool json)
         free(c->objects[i].type);
         free(c->objects[i].name);
         free(c->objects[i].sql);
+        free(c->objects[i].table);
     }
     free(c->objects);
     if (!done) report(c, seconds, json);
@@ -542,9 +606,10 @@ static int require_real_sqlite(const struct tool *tool)
                      "LD_LIBRARY_PATH, or use 'sdb convert' or '.dump --sqlite'");
 }
 
-int sqlitefile_import(struct tool *tool, sdb_db **db, const char *source, bool json)
+int sqlitefile_import(struct tool *tool, sdb_db **db, const char *source, bool keeps_going,
+                      bool json)
 {
-    struct copy c = {.tool = tool, .path = source, .import = true};
+    struct copy c = {.tool = tool, .path = source, .import = true, .keeps_going = keeps_going};
     int done = require_real_sqlite(tool);
 
     if (done) return done;
@@ -605,9 +670,10 @@ static int fail_without(const struct tool *tool, const char *instead)
     return tool_fail(tool, "this sdb was built without libsqlite3; instead, run: %s", instead);
 }
 
-int sqlitefile_import(struct tool *tool, sdb_db **db, const char *source, bool json)
+int sqlitefile_import(struct tool *tool, sdb_db **db, const char *source, bool keeps_going,
+                      bool json)
 {
-    (void)db, (void)source, (void)json;
+    (void)db, (void)source, (void)keeps_going, (void)json;
     return fail_without(tool, "sdb convert FILE.sqlite");
 }
 

@@ -12,8 +12,9 @@
 #include "tools/common/tool.h"
 
 struct object {
-    char *type, *name, *sql;
-    bool is_skipped;
+    char *type, *name, *sql, *table;
+    bool is_skipped;    /* the target cannot hold it */
+    bool is_not_stored; /* by the target: a shadow table, or a maintained view */
     bool is_deferred; /* a virtual table that is copied after the table whose columns it takes */
 };
 
@@ -23,6 +24,7 @@ struct copy {
     sqlite3 *lite;
     sdb_sql *sql;
     bool import;
+    bool keeps_going; /* an import may skip what sdb cannot hold */
     struct object *objects;
     size_t count;
     char **columns; /* of the table that is copied */
@@ -37,7 +39,11 @@ struct copy {
 int sqlitefile_fail(const struct copy *c);
 /* Runs `insert` on the target for each row that `select` gives on the source. */
 int sqlitefile_copy_query(struct copy *c, const char *select, const char *insert);
-/* Creates and fills a virtual table, or skips it with a note. */
+/* Exports the rows that a query of a view or virtual table gives, as an ordinary table. */
+int sqlitefile_copy_result(struct copy *c, const char *name);
+/* Fails an import for an object that sdb cannot hold, or with --keep-going skips that. */
+int sqlitefile_skip(const struct copy *c, struct object *o, const char *reason);
+/* Creates and fills a virtual table. */
 int sqlitefile_copy_virtual(struct copy *c, struct object *o);
 #endif
 

@@ -74,7 +74,7 @@ static void skip_shadows(const struct copy *c, const struct object *o, const str
         if (shadow == SHADOW_DATA && o->is_skipped)
             tool_note("sdb: the rows of %s are imported as table %s", o->name, other->name);
         else if (shadow != SHADOW_NONE)
-            other->is_skipped = true;
+            other->is_not_stored = true;
     }
 }
 
@@ -85,13 +85,14 @@ static int import_virtual(struct copy *c, struct object *o, const struct vtab_co
                                   : sdb_sql_exec_sqlite(c->sql, o->sql, NULL, NULL);
 
     /* sdb lacks its module, its tokenizer or an option. A name that is taken is an error. */
-    o->is_skipped = status == SDB_INVALID && !strstr(sdb_errmsg(), "already");
-    if (status != SDB_OK && !o->is_skipped) return tool_fail_status(c->tool, status);
-    if (o->is_skipped)
-        tool_note("sdb: skipped virtual table %s: %s", o->name, sdb_errmsg());
-    else if (vtab->kind == VTAB_OF_PROGRAM)
+    if (status == SDB_INVALID && !strstr(sdb_errmsg(), "already")) {
+        if (sqlitefile_skip(c, o, sdb_errmsg())) return STATUS_FAILED;
+    } else if (status != SDB_OK) {
+        return tool_fail_status(c->tool, status);
+    } else if (vtab->kind == VTAB_OF_PROGRAM) {
         tool_note("sdb: virtual table %s can be used only by a program with the module %s", o->name,
                   vtab->module);
+    }
     skip_shadows(c, o, vtab);
     return o->is_skipped ? STATUS_DONE : fill_virtual(c, vtab);
 }
@@ -132,11 +133,7 @@ static int export_virtual(struct copy *c, const struct object *o, const struct v
     if (vtab->count_locales && ask_source(c, vtab->count_locales))
         return tool_fail(c->tool, "the locales in FTS5 table %s cannot be written to SQLite; "
                          "export its rows with --table", o->name);
-    if (vtab->model && !vtab->model->sqlite_columns) {
-        tool_note("sdb: skipped %s %s: SQLite has none; export it with --table", vtab->model->noun,
-                  o->name);
-        return STATUS_DONE;
-    }
+    if (vtab->model && !vtab->model->sqlite_columns) return sqlitefile_copy_result(c, o->name);
     if (vtab->rows_are_tokens && !vtab->fts3_version && !c->can_send_tokens) {
         if (fts5_tokens_install(c->lite, &c->sends_tokens) != SQLITE_OK) return sqlitefile_fail(c);
         c->can_send_tokens = true;
@@ -156,9 +153,8 @@ static int refuse_tokens(const struct copy *c, struct object *o, const struct vt
     if (!c->import)
         return tool_fail(c->tool, "the index of FTS4 table %s cannot be rebuilt from text, so "
                          "SQLite cannot load it", o->name);
-    tool_note("sdb: skipped virtual table %s: its index cannot be rebuilt from text; "
-              "'sdb convert' keeps it", o->name);
-    o->is_skipped = true;
+    if (sqlitefile_skip(c, o, "its index cannot be rebuilt from text, but 'sdb convert' keeps it"))
+        return STATUS_FAILED;
     skip_shadows(c, o, vtab);
     return STATUS_DONE;
 }

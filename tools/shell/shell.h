@@ -207,6 +207,8 @@ int shell_output_after(struct shell *shell, int done);
 int shell_output_end(struct shell *shell, int done);
 /* Runs |COMMAND: "r" reads what it prints, "w" writes what it reads. pclose; NULL: see errno. */
 FILE *shell_program(const char *command, const char *way);
+/* Closes that pipe and waits for the command. Fails unless its exit status is 0. */
+int shell_program_end(const struct shell *shell, FILE *pipe, const char *command);
 int shell_output_run(struct shell *shell, const struct args *args);
 int shell_once_run(struct shell *shell, const struct args *args);
 int shell_read_run(struct shell *shell, const struct args *args);

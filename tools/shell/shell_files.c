@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "tools/common/files.h"
@@ -38,16 +39,24 @@ static void discard_file(const char *path, const struct stat *written)
                                           "manually", path);
 }
 
-/* Closes the target. Returns `error`, or the errno of a write that failed only now. */
+int shell_program_end(const struct shell *shell, FILE *pipe, const char *command)
+{
+    const int status = pclose(pipe);
+
+    if (status == 0) return STATUS_DONE;
+    if (status < 0)
+        return tool_fail(shell->tool, "cannot wait for \"%s\": %s", command, strerror(errno));
+    return tool_fail(shell->tool, "\"%s\" %s %d, so its data may be incomplete", command,
+                     WIFEXITED(status) ? "exited with status" : "was ended by signal",
+                     WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
+}
+
+/* Closes a file. Returns `error`, or the errno of a write that failed only now. */
 static int close_target(const struct shell_output *output, int error)
 {
     struct stat written;
     bool known;
 
-    if (output->pipe) {
-        if (pclose(output->pipe) != 0) tool_note("sdb: the output pipe's command failed");
-        return error;
-    }
     known = fstat(output->fd, &written) == 0;
     if (close(output->fd) != 0 && !error) error = errno;
     if (error && known) discard_file(output->target, &written);
@@ -63,7 +72,8 @@ int shell_output_end(struct shell *shell, int done)
     error = tool_take_output_error();
     (void)dup2(output->saved, STDOUT_FILENO);
     (void)close(output->saved);
-    error = close_target(output, error);
+    if (!output->pipe) error = close_target(output, error);
+    else if (shell_program_end(shell, output->pipe, output->target + 1)) done = STATUS_FAILED;
     if (error)
         done = tool_fail(shell->tool, "cannot write \"%s\": %s", output->target, strerror(error));
     free(output->target);
@@ -159,6 +169,7 @@ int shell_read_run(struct shell *shell, const struct args *args)
     shell->tool->script = outer;
     shell->tool->line = line;
     shell->depth--;
+    if (*path == '|' && !done && !shell->leave) return shell_program_end(shell, file, path + 1);
     (void)(*path == '|' ? pclose(file) : fclose(file));
     return done;
 }

@@ -3,7 +3,8 @@
  * shell_load.c: .import: rows of a file into a table, as SQLite's shell does it.
  *
  * Idea: the first row names the columns of a table that is not there. A row that cannot be inserted
- *   is said, and the others go on; one that has too few cells is filled with NULL.
+ *   is said, and the others go on; one that has too few cells is filled with NULL. A row with more
+ *   values than the table has columns is not inserted.
  * Invariants: I1 all of it is one transaction, the shell's if it has one open.
  * Costs: memory for a row.
  * Not here: entries of keyspaces (import.c).
@@ -22,6 +23,7 @@ struct load {
     const char *schema; /* NULL: any database */
     struct import_feedback feedback;
     sdb_import_options options;
+    FILE *pipe; /* of |COMMAND, until that has ended */
     sdb_reader *reader;
     sdb_stmt *insert;
     unsigned columns;
@@ -127,7 +129,7 @@ static void insert_row(void *context, const sdb_reader_row *row)
     if (row->count != l->columns)
         tool_note("%s:%llu: expected %u columns but found %u - %s", l->path,
                   (unsigned long long)row->line, l->columns, row->count,
-                  row->count < l->columns ? "filling the rest with NULL" : "extras ignored");
+                  row->count < l->columns ? "filling the rest with NULL" : "the extras are empty");
     for (unsigned i = 0; i < l->columns && status == SDB_OK; i++)
         status = i < row->count && row->values[i].type != SDB_NULL
                      ? sdb_stmt_bind_text(l->insert, i + 1, row->values[i].as.text,
@@ -138,6 +140,20 @@ static void insert_row(void *context, const sdb_reader_row *row)
     if (status == SDB_END) return;
     l->bad++;
     tool_note("%s:%llu: INSERT failed: %s", l->path, (unsigned long long)row->line, sdb_errmsg());
+}
+
+/* Reports a row that has a value beyond the table's last column. */
+static bool refuse_long_row(struct load *l, const sdb_reader_row *row)
+{
+    unsigned i = l->columns;
+
+    while (i < row->count && !row->values[i].size) i++;
+    if (i >= row->count) return false;
+    l->bad++;
+    tool_note("%s:%llu: expected %u columns but found %u; add columns to the table, or quote the "
+              "cells that contain the separator", l->path, (unsigned long long)row->line,
+              l->columns, row->count);
+    return true;
 }
 
 static sdb_status load_rows(struct load *l)
@@ -157,6 +173,7 @@ static sdb_status load_rows(struct load *l)
     if (status == SDB_OK && l->columns) status = prepare_insert(l);
     while (status == SDB_OK && l->columns) {
         status = tool_interrupted() ? SDB_CANCELLED : sdb_reader_next(l->reader, &row);
+        if (status == SDB_OK && refuse_long_row(l, &row)) continue;
         if (status == SDB_OK && batch) batcher->add(batch, &row);
         if (status == SDB_OK && !batch) insert_row(l, &row);
         if (status != SDB_CONSTRAINT) continue;
@@ -184,6 +201,10 @@ static int load_all(struct load *l)
     else if (status != SDB_OK)
         done = tool_fail_status(l->shell->tool, status);
     sdb_stmt_free(l->insert);
+    if (!done && l->pipe) {
+        done = shell_program_end(l->shell, l->pipe, l->path + 1);
+        l->pipe = NULL;
+    }
     if (own) status = shell_sql_run(l->shell, done ? "ROLLBACK" : "COMMIT");
     if (own && status != SDB_OK && !done) done = tool_fail_status(l->shell->tool, status);
     if (!done && l->bad)
@@ -261,7 +282,6 @@ int shell_import_run(struct shell *shell, const struct args *args)
     struct load l = {.shell = shell, .path = args->operand[0].text, .table = args->operand[1].text,
                      .schema = args_text(args, OPTION_SCHEMA)};
     char piped[32];
-    FILE *pipe;
     sdb_status status;
     int done = shell_sql_ready(shell);
 
@@ -269,10 +289,10 @@ int shell_import_run(struct shell *shell, const struct args *args)
     status = count_columns(&l);
     done = status == SDB_OK ? take_options(&l, args) : tool_fail_status(shell->tool, status);
     if (done || *l.path != '|') return done ? done : load_from(&l, import_path(l.path));
-    pipe = shell_program(l.path + 1, "r");
-    if (!pipe) return tool_fail(shell->tool, "cannot run \"%s\"", l.path + 1);
-    (void)snprintf(piped, sizeof piped, "/dev/fd/%d", fileno(pipe));
+    l.pipe = shell_program(l.path + 1, "r");
+    if (!l.pipe) return tool_fail(shell->tool, "cannot run \"%s\"", l.path + 1);
+    (void)snprintf(piped, sizeof piped, "/dev/fd/%d", fileno(l.pipe));
     done = load_from(&l, piped);
-    (void)pclose(pipe);
+    if (l.pipe) (void)pclose(l.pipe);
     return done;
 }

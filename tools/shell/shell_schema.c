@@ -11,6 +11,7 @@
 
 #include <sdb/connection.h>
 
+#include "index/kv/core/missing_objects.h"
 #include "sql-lite-frontend/legacy/api/dump_needs.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
 #include "sql-lite-frontend/parse/dialect.h"
@@ -91,7 +92,21 @@ static void add_schemas(struct bytebuf *to, const sdb_sql *sql)
     bytebuf_add_text(to, ") ");
 }
 
-/* Runs a SELECT of `every`, of tables that are LIKE one of the operands, if there are any. */
+/* Adds a condition for the tables that are LIKE one of the operands, if there are any. */
+static void add_patterns(struct bytebuf *to, const struct args *args)
+{
+    bytebuf_add_text(to, args->count ? "(" : "(1");
+    for (size_t i = 0; i < args->count; i++) {
+        const char *pattern = args->operand[i].text;
+
+        bytebuf_add_format(to, "%s%stbl_name LIKE ", i ? " OR " : "",
+                           strchr(pattern, '.') ? "prefix || " : "");
+        bytebuf_add_quoted_text(to, pattern, '\'');
+    }
+    bytebuf_add_byte(to, ')');
+}
+
+/* Runs a SELECT of `every`, of those tables. */
 static int run_of(struct shell *shell, const char *text, const char *order, const struct args *args,
                   sdb_row_fn fn, void *context)
 {
@@ -101,14 +116,8 @@ static int run_of(struct shell *shell, const char *text, const char *order, cons
     if (shell_sql_open(shell)) return STATUS_FAILED;
     add_schemas(&select, shell->sql);
     bytebuf_add_text(&select, text);
-    for (size_t i = 0; i < args->count; i++) {
-        const char *pattern = args->operand[i].text;
-
-        bytebuf_add_format(&select, "%s%stbl_name LIKE ", i ? " OR " : " AND (",
-                           strchr(pattern, '.') ? "prefix || " : "");
-        bytebuf_add_quoted_text(&select, pattern, '\'');
-    }
-    if (args->count) bytebuf_add_byte(&select, ')');
+    bytebuf_add_text(&select, " AND ");
+    add_patterns(&select, args);
     bytebuf_add_format(&select, " ORDER BY %s", order);
     done = run(shell, &select, fn, context);
     bytebuf_done(&select);
@@ -349,6 +358,18 @@ static int dump_builtin(struct dumping *d, const struct vtab_copy *copy, sdb_stm
     return done || rebuilds ? done : dump_step(d, &copy->rows);
 }
 
+/* Writes what a query of a view or virtual table gives, as an ordinary table for SQLite. */
+static int dump_result(struct dumping *d, const char *name)
+{
+    struct bytebuf select = {0};
+    int done;
+
+    plaintable_write_definition_query(&select, name);
+    done = run(d->shell, &select, print_line, statement_end);
+    bytebuf_done(&select);
+    return done ? done : dump_rows(d, "INSERT INTO ", name, false);
+}
+
 /* A table of a program's module is written as sqlite3 does, so that loading needs no module. */
 static int dump_virtual(struct dumping *d, const char *table, const char *definition, sdb_stmt *row)
 {
@@ -360,8 +381,7 @@ static int dump_virtual(struct dumping *d, const char *table, const char *defini
     else if (copy.kind == VTAB_UNCOPYABLE)
         done = tool_fail(d->shell->tool, "%s: %s", table, sdb_errmsg());
     else if (copy.model && !copy.model->sqlite_columns && d->for_sqlite)
-        tool_note("sdb: skipped %s %s: SQLite has none; export it with --table", copy.model->noun,
-                  table);
+        done = dump_result(d, table);
     else if (vtab_is_builtin(&copy))
         done = dump_builtin(d, &copy, row);
     else
@@ -374,15 +394,27 @@ static int dump_on_demand_view(struct dumping *d, const char *name, const char *
 {
     const char *rest = definition + strlen("CREATE");
 
+    if (d->for_sqlite) return dump_result(d, name);
     (void)printf("%sCREATE DEFERRED", d->names_dialects ? DIALECT_SQLITE " " : "");
     (void)print_terminated((sdb_slice){rest, strlen(rest)});
     return dump_rows(d, "REFRESH MATERIALIZED VIEW ", name, true);
 }
 
+static int dump_ordinary_view(const struct dumping *d, const char *definition)
+{
+    struct bytebuf text = {0};
+    int done = STATUS_DONE;
+
+    plaintable_write_view(&text, definition);
+    if (text.failed) done = tool_fail(d->shell->tool, "out of memory");
+    else (void)print_terminated((sdb_slice){text.data, text.size});
+    bytebuf_done(&text);
+    return done;
+}
+
 /* Returns false if the entry needs no special treatment. */
 static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
 {
-    static const char matview[] = "CREATE MATERIALIZED VIEW ";
     const sdb_slice sql = sdb_stmt_text(row, 0);
     struct bytebuf text = {0};
     bool is_handled = true;
@@ -394,14 +426,14 @@ static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
         d->done = dump_virtual(d, name, bytebuf_text(&text), row);
     else if (d->for_sqlite && vtab_is_method_index(bytebuf_text(&text)))
         tool_note("sdb: skipped index %s: SQLite has no CREATE INDEX ... USING", name);
-    else if (d->for_sqlite && strncmp(bytebuf_text(&text), matview, strlen(matview)) == 0)
-        tool_note("sdb: skipped materialized view %s: SQLite has none", name);
     else if (d->for_sqlite && sdb_stmt_int(row, 3))
         tool_note("sdb: skipped index %s, which is on a materialized view", name);
-    else if (d->for_sqlite && plaintable_is_standard(bytebuf_text(&text)))
-        d->done = tool_fail(d->shell->tool, PLAINTABLE_STANDARD_MESSAGE, name);
     else if (vtab_is_on_demand_view(bytebuf_text(&text)))
         d->done = dump_on_demand_view(d, name, bytebuf_text(&text));
+    else if (d->for_sqlite && plaintable_is_standard(bytebuf_text(&text)))
+        d->done = tool_fail(d->shell->tool, PLAINTABLE_STANDARD_MESSAGE, name);
+    else if (d->for_sqlite && plaintable_is_materialized(bytebuf_text(&text)))
+        d->done = dump_ordinary_view(d, bytebuf_text(&text));
     else
         is_handled = false;
     bytebuf_done(&text);
@@ -551,10 +583,71 @@ static int dump_dialect(struct dumping *d, const struct args *args, const char *
     return STATUS_DONE;
 }
 
+/* Fails if the dump would include an object that the copy of an SQLite file has skipped. */
+static int refuse_missing(struct shell *shell, const struct args *args)
+{
+    struct bytebuf select = {0};
+    int done = STATUS_DONE;
+
+    for (const struct missing_object *m = sdb__db_missing(shell->db); m && !done; m = m->next) {
+        bool is_wanted = false;
+
+        bytebuf_clear(&select);
+        bytebuf_add_text(&select, "SELECT 1 FROM (SELECT '' AS prefix, ");
+        bytebuf_add_quoted_text(&select, m->table, '\'');
+        bytebuf_add_text(&select, " AS tbl_name) WHERE ");
+        add_patterns(&select, args);
+        done = run(shell, &select, read_truth, &is_wanted);
+        if (is_wanted) done = tool_fail(shell->tool, "%s", m->message);
+    }
+    bytebuf_done(&select);
+    return done;
+}
+
+/* A program's module keeps the rows of its table NAME in ordinary tables named NAME_SUFFIX. */
+static int select_shadow_tables(void *context, sdb_stmt *row)
+{
+    struct bytebuf *select = context, name = {0}, definition = {0};
+
+    bytebuf_add(&name, sdb_stmt_text(row, 0).data, sdb_stmt_text(row, 0).size);
+    bytebuf_add(&definition, sdb_stmt_text(row, 1).data, sdb_stmt_text(row, 1).size);
+    struct vtab_copy copy = {.schema = "main", .name = bytebuf_text(&name)};
+
+    if (!vtab_copy_init(&copy, bytebuf_text(&definition)) || name.failed || definition.failed) {
+        select->failed = true;
+    } else if (!vtab_is_builtin(&copy)) {
+        bytebuf_add_text(select, " OR instr(lower(tbl_name), lower(");
+        bytebuf_add_quoted_text(select, copy.name, '\'');
+        bytebuf_add_text(select, ") || '_') = 1");
+    }
+    vtab_copy_done(&copy);
+    bytebuf_done(&name);
+    bytebuf_done(&definition);
+    return 0;
+}
+
+static int dump_schema(struct dumping *d, const struct args *args)
+{
+    struct bytebuf select = {0};
+    int done = STATUS_DONE;
+
+    add_schemas(&select, d->shell->sql);
+    bytebuf_add_text(&select, "SELECT sql, name, type, " INDEXES_VIEW " FROM every "
+                     "WHERE sql NOT NULL AND place = 0 AND (");
+    add_patterns(&select, args);
+    if (args->count)
+        done = run_of(d->shell, "SELECT name, sql FROM every WHERE place = 0 AND "
+                      "sql LIKE 'CREATE VIRTUAL %'", "1", args, select_shadow_tables, &select);
+    bytebuf_add_text(&select, ") ORDER BY " IN_ORDER ", name = 'sqlite_sequence'");
+    if (!done) done = run(d->shell, &select, dump_one, d);
+    bytebuf_done(&select);
+    return done;
+}
+
 int shell_dump_run(struct shell *shell, const struct args *args)
 {
     struct dumping d = {.shell = shell, .for_sqlite = args_has(args, OPTION_SQLITE)};
-    int done = shell_sql_open(shell);
+    int done = shell_sql_open(shell) ? STATUS_FAILED : refuse_missing(shell, args);
     const bool begins = !done && !sdb_sql_txn(shell->sql); /* so that all is of one snapshot */
     const sdb_status status = begins ? sdb_sql_exec(shell->sql, "BEGIN", NULL, NULL) : SDB_OK;
 
@@ -565,10 +658,7 @@ int shell_dump_run(struct shell *shell, const struct args *args)
     if (!shell->output.redirected) keys_note_plain_export(shell->tool); /* .output says it too */
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");
     done = dump_dialect(&d, args, "sqlite");
-    if (!done)
-        done = run_of(shell, "SELECT sql, name, type, " INDEXES_VIEW " FROM every "
-                      "WHERE sql NOT NULL AND place = 0",
-                      IN_ORDER ", name = 'sqlite_sequence'", args, dump_one, &d);
+    if (!done) done = dump_schema(&d, args);
     if (!done && d.last.failed) done = tool_fail(shell->tool, "out of memory");
     if (!done) (void)escape_write(stdout, d.last.data, d.last.size);
     if (!done && !args->count) done = dump_rest(&d);

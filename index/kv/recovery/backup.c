@@ -42,6 +42,7 @@
 #include "index/kv/core/birth.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/leaked_trees.h"
+#include "index/kv/core/missing_objects.h"
 #include "index/kv/core/sharing.h"
 
 enum { BATCH = 32, PIECE = 64 * SEGMENT_DATA_BYTES };
@@ -457,6 +458,7 @@ sdb_status sdb__backup_target_open(sdb_db *db, const char *path, struct backup_s
     if (strcmp(path, ":memory:") == 0)
         return FAIL(SDB_INVALID, "sdb_backup: the destination must be a file, not :memory:");
     TRY(sdb__db_alive(db));
+    TRY(sdb__db_require_whole(db));
     *out = (struct backup_source){.db = db, .io = db->io};
     if ((db->parent ? db->parent : db)->owns_io) { /* its backend's paths are fixed */
         TRY(sdb__io_new_for_path(path, IO_ACCESS_CREATE, SDB_BACKEND_POSIX, db->allocator,

@@ -5,6 +5,7 @@
 
 #include <sdb/convert.h>
 
+#include "index/kv/core/missing_objects.h"
 #include "sql-lite-frontend/files/convert/sqlite_btree.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
@@ -12,7 +13,7 @@ struct method_spec;
 
 /* A row of the file's sqlite_schema. */
 struct source_object {
-    const char *type, *name, *sql;
+    const char *type, *name, *table, *sql;
     uint32_t root; /* 0: it has no B-tree */
     bool is_done;  /* copied, skipped, or a shadow table that is not needed */
 };
@@ -22,6 +23,10 @@ struct conversion {
     sdb_convert_options options;
     const sdb_encryption_key *key; /* of the file that sdb__convert_to_file creates, or NULL */
     uint64_t tables, rows;
+    /* A private copy stands for the file, so it records what it skips. */
+    bool is_private;
+    struct missing_object *missing;
+    sdb_status missing_status; /* a failure to add to that list */
     /* The rest is set by sdb__convert_copy. */
     sdb_db *db;
     sdb_sql *sql;
@@ -52,7 +57,7 @@ SDB_MUST_USE sdb_status sdb__convert_dependency(struct conversion *c, const char
 SDB_MUST_USE sdb_status sdb__convert_end_table(struct conversion *c, const char *name,
                                                sdb_status status);
 /* May an unsupported object be left out? If so, reports it with the last error as the reason. */
-bool sdb__convert_skips(const struct conversion *c, const char *kind, const char *name);
+bool sdb__convert_skips(struct conversion *c, const struct source_object *o);
 /* Calls the progress callback. */
 SDB_MUST_USE sdb_status sdb__convert_poll(struct conversion *c);
 

@@ -143,6 +143,7 @@ static sdb_status add_object(void *context, const struct sqlite_row *row)
 {
     struct conversion *c = context;
     const struct value type = sqlite_column(row, 0), name = sqlite_column(row, 1);
+    const struct value table = sqlite_column(row, 2);
     const struct value root = sqlite_column(row, 3), sql = sqlite_column(row, 4);
     const int64_t page = sdb__value_integer(&root);
     struct source_object o = {.root = (uint32_t)page};
@@ -154,7 +155,8 @@ static sdb_status add_object(void *context, const struct sqlite_row *row)
     o.type = keep_text(c, type);
     o.name = keep_text(c, name);
     o.sql = keep_text(c, sql);
-    if (!o.type || !o.name || !o.sql) return SDB_NOMEM;
+    o.table = value_is_bytes(&table) ? keep_text(c, table) : o.name;
+    if (!o.type || !o.name || !o.table || !o.sql) return SDB_NOMEM;
     TRY(sdb__mem_reserve(c->file->allocator, &c->objects, &c->capacity, c->count + 1, sizeof o));
     c->objects[c->count++] = o;
     return SDB_OK;
@@ -207,10 +209,24 @@ sdb_status sdb__convert_end_table(struct conversion *c, const char *name, sdb_st
     return status;
 }
 
-bool sdb__convert_skips(const struct conversion *c, const char *kind, const char *name)
+static void record_missing(struct conversion *c, const struct source_object *o)
+{
+    const bool is_table = strcmp(o->type, "table") == 0;
+    char message[512];
+
+    (void)snprintf(message, sizeof message, "sdb cannot read the SQLite file's %.350s; use SQLite, "
+                   "or leave it out with 'sdb convert --force'", sdb_errmsg());
+    if (c->missing_status == SDB_OK)
+        c->missing_status = sdb__missing_add(
+            &c->missing, (struct missing_object){.table = is_table ? o->name : o->table,
+                                                 .message = message, .lacks_rows = is_table});
+}
+
+bool sdb__convert_skips(struct conversion *c, const struct source_object *o)
 {
     if (!(c->options.flags & SDB_CONVERT_SKIP_UNSUPPORTED)) return false;
-    (void)sdb__status_add(SDB_INVALID, "%.40s \"%.100s\"", kind, name);
+    (void)sdb__status_add(SDB_INVALID, "%.40s \"%.100s\"", o->type, o->name);
+    if (c->is_private) record_missing(c, o);
     if (c->options.skipped) c->options.skipped(c->options.context, sdb_errmsg());
     return true;
 }
@@ -230,6 +246,8 @@ static sdb_status create_object(struct conversion *c, const struct source_object
         return sdb__convert_virtual(c, o, statement->definition->method);
     TRY(sdb__convert_run(c, o->sql));
     if (statement->kind != STATEMENT_CREATE_TABLE) return SDB_OK;
+    /* A private copy keeps the definition, so that a program that reads every table fails. */
+    if (c->is_private) return sdb__convert_rows(c, o);
     return sdb__convert_end_table(c, o->name, sdb__convert_rows(c, o));
 }
 
@@ -247,7 +265,7 @@ static sdb_status copy_object(struct conversion *c, struct source_object *o)
     /* What is too deep for this thread is not unsupported, so it must not be left out. */
     if ((status != SDB_INVALID && status != SDB_LIMIT) || sdb__stack_refusals() != refusals)
         return sdb__status_add(status, "%.40s \"%.100s\"", o->type, o->name);
-    if (sdb__convert_skips(c, o->type, o->name)) return SDB_OK;
+    if (sdb__convert_skips(c, o)) return SDB_OK;
     return sdb__status_add(SDB_INVALID, "unsupported %.40s \"%.100s\"", o->type, o->name);
 }
 

@@ -79,7 +79,9 @@ static sdb_status open_copy(struct conversion *c, const char *folder, sdb_db **o
     options.backend = SDB_BACKEND_POSIX;
     options.encryption_key = c->key;
     TRY(sdb__convert_to_file(c, path));
+    TRY(c->missing_status);
     TRY(sdb_open(path, &options, out_db));
+    TRY(sdb__db_set_missing(*out_db, &c->missing));
     return sdb__db_set_path(*out_db, c->file->path, sdb__sqlite_name(c->file, note, path));
 }
 
@@ -99,6 +101,7 @@ sdb_status sdb_convert_open_with_key(const char *path, const sdb_convert_options
     sdb_db *db = NULL;
 
     c.key = key;
+    c.is_private = true;
     (void)snprintf(folder, sizeof folder, "%s/sdb-copy-XXXXXX",
                    parent && *parent ? parent : "/tmp");
     if (status == SDB_OK) status = open_snapshot(&file);
@@ -107,6 +110,7 @@ sdb_status sdb_convert_open_with_key(const char *path, const sdb_convert_options
         status = open_copy(&c, folder, &db);
         sdb__folder_remove(folder);
     }
+    sdb__missing_free(c.missing);
     status = end_snapshot(&file, status);
     if (status == SDB_OK) *out_db = db;
     else ASIDE(sdb_close(db));

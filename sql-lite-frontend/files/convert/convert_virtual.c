@@ -167,6 +167,8 @@ static sdb_status copy_definition(struct conversion *c, const struct source_obje
     TRY(sdb_convert_placeholder(c->sql, spec->name));
     status = sdb__convert_run(c, o->sql);
     sdb_module_unregister(c->sql, spec->name);
+    /* The definition and the shadow tables are all that the file has of it. */
+    if (c->is_private && c->options.flags & SDB_CONVERT_SKIP_UNSUPPORTED) return status;
     /* SQLite has these built in, so the application will not register them. */
     for (size_t i = 0; status == SDB_OK && i < sizeof absent / sizeof *absent; i++)
         if (is_module(spec, absent[i]))

@@ -257,7 +257,8 @@ static const sdb_table_copy keyspace_copy_steps = {
     .noun = "keyspace table", .rows = {"SELECT NULL, NULL WHERE 0", "", 2}};
 
 static const struct data_kind keyspace_table_kind = {
-    KIND_FACTS("keyspace-tables"), .methods = KIND_NAMES("keyspace"), .copy = &keyspace_copy_steps};
+    KIND_TABLE_FACTS("keyspace-tables"), .methods = KIND_NAMES("keyspace"),
+    .copy = &keyspace_copy_steps};
 
 const struct sql_feature sdb__feature_keyspace = {
     .kinds = FEATURE_KINDS(&keyspace_table_kind),

@@ -104,6 +104,6 @@ static const sdb_table_copy rollup_copy_steps = {
 };
 
 const struct data_kind sdb__kind_rollups = {
-    KIND_FACTS("rollups"), .methods = KIND_NAMES("series_rollup"),
+    KIND_TABLE_FACTS("rollups"), .methods = KIND_NAMES("series_rollup"),
     .copy = &rollup_copy_steps,
     .is_derived = true, .has_exact_time = true};

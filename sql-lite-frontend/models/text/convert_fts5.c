@@ -200,6 +200,7 @@ static sdb_status read_structure(void *context, const struct sqlite_row *row)
 static sdb_status copy_setting(void *context, const struct sqlite_row *row)
 {
     struct text_copy *f = context;
+    const struct source_object setting = {"a setting of table", f->name, .table = f->name};
     const struct value key = sqlite_column(row, 0);
     sdb_status status;
 
@@ -208,8 +209,7 @@ static sdb_status copy_setting(void *context, const struct sqlite_row *row)
     TRY(sdb__convert_bind(f->c, f->insert, 1, key));
     TRY(sdb__convert_bind(f->c, f->insert, 2, sqlite_column(row, 1)));
     status = sdb_stmt_step(f->insert);
-    if (status == SDB_INVALID && sdb__convert_skips(f->c, "a setting of table", f->name))
-        return SDB_OK;
+    if (status == SDB_INVALID && sdb__convert_skips(f->c, &setting)) return SDB_OK;
     return status == SDB_END ? SDB_OK : status;
 }
 

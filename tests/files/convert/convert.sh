@@ -44,6 +44,31 @@ run "$sdb" convert --force words.db
 like "$status:$err:$("$sdb" words.db "SELECT c0a FROM w_content")" '0:*skipped table "w"*:text' \
     "--force keeps its text"
 
+# SQLite's shell registers the function sha3, which sdb lacks.
+sqlite3 app.db "PRAGMA synchronous = OFF; CREATE TABLE plain(a); INSERT INTO plain VALUES('kept');
+    CREATE TABLE hashed(a, b AS (sha3(a)) STORED); INSERT INTO hashed VALUES('x');
+    CREATE TABLE keyed(a); INSERT INTO keyed VALUES('y'); CREATE INDEX by_hash ON keyed(sha3(a))"
+is "$("$sdb" app.db "SELECT * FROM plain, keyed" 2>/dev/null)" "kept|y" \
+    "the other tables of a file with an unsupported one can be read"
+for command in .dump '.dump --sqlite' '.dump h%' '.backup out' '.save out' "VACUUM INTO 'out'" \
+    'export out --format dump' 'SELECT count(*) FROM hashed'; do
+    run "$sdb" app.db "$command"
+    like "$status:$out:$(echo out*):$err" '1::out[*]:*cannot read*table "hashed"*sha3*--force*' \
+        "$command fails"
+done
+for command in backup 'backup --clean' 'backup --incremental' 'export --format=dump' \
+    'export --sqlite' 'export --table=hashed --format=csv'; do
+    # shellcheck disable=SC2086 # a command and its options
+    run "$sdb" $command app.db out
+    like "$status:$(echo out*):$err" '1:out[*]:*cannot read*table "hashed"*' "sdb $command fails"
+done
+run "$sdb" :memory: "ATTACH 'app.db' AS s; VACUUM s INTO 'out'"
+like "$status:$(echo out*):$err" '1:out[*]:*cannot read*table "hashed"*' "so does a copy by ATTACH"
+run "$sdb" app.db '.dump keyed'
+like "$status:$err" '1:*cannot read*index "by_hash"*' "and a dump that would lack an index"
+run "$sdb" app.db '.dump plain'
+like "$status:$out" "0:*'kept'*COMMIT;" "a dump of another table succeeds"
+
 # shellcheck source=tests/sql/sqlite3/shim.sh
 . "$top/tests/sql/sqlite3/shim.sh"
 run "$sdb" export files/a.db out.sqlite
@@ -80,4 +105,8 @@ read 2 2 True
 *" "ATTACH and a read-only connection leave the file as it is"
 like "$out" "*
 written 3 3 False" "SDB_SQLITE_CONVERT=1 converts it, and the reader follows"
+for call in 'backup(sqlite3.connect(":memory:"))' 'iterdump()'; do
+    run python3 -c "import sqlite3; list(sqlite3.connect('file:app.db?mode=ro', uri=True).$call)"
+    like "$status:$err" '1:*OperationalError*table "hashed"*' "$call fails for a skipped table"
+done
 done_testing

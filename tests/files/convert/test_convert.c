@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <sdb/backup.h>
 
 #include "engine/sync/stack.h"
 #include "tests/files/convert/convert_fixture.h"
@@ -220,6 +221,26 @@ static void give_argument(sqlite3_context *context, int count, sqlite3_value **a
     sqlite3_result_value(context, args[count - 1]);
 }
 
+static void *refuse_image(void *context, uint64_t size)
+{
+    (void)context, (void)size;
+    ck_abort_msg("an incomplete image was made");
+}
+
+static void assert_has_no_backup(const char *cause)
+{
+    const sdb_convert_options lenient = {.size = sizeof lenient,
+                                         .flags = SDB_CONVERT_SKIP_UNSUPPORTED};
+    sdb_db *copy;
+
+    ck_assert_int_eq(sdb_convert_open("before", &lenient, &copy), SDB_OK);
+    ck_assert_int_eq(sdb_backup(copy, "backup", NULL, NULL), SDB_INVALID);
+    ck_assert_msg(strstr(sdb_errmsg(), cause), "%s", sdb_errmsg());
+    ck_assert_int_eq(sdb_backup_to_memory(copy, 0, refuse_image, NULL), SDB_INVALID);
+    ck_assert_int_eq(sdb_close(copy), SDB_OK);
+    ck_assert_str_eq(listing(), "a.db before");
+}
+
 START_TEST(unsupported_objects_are_refused_or_reported)
 {
     static const char *const objects[][2] = {
@@ -245,6 +266,7 @@ START_TEST(unsupported_objects_are_refused_or_reported)
     ck_assert_msg(strstr(sdb_errmsg(), objects[_i][1]), "%s", sdb_errmsg());
     ck_assert(same_bytes("a.db", "before"));
     ck_assert_str_eq(listing(), "a.db before");
+    assert_has_no_backup(objects[_i][1]);
     copy_in(SDB_CONVERT_SKIP_UNSUPPORTED);
     ck_assert_msg(strstr(notes, objects[_i][1]) == notes, "%s", notes);
     SAME("SELECT * FROM t");

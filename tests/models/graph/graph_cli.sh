@@ -33,7 +33,7 @@ printf '# Directed graph\n# FromNodeId\tToNodeId\n0\t5\t0.5\n5\t0\t2\n\n5\t5\t1\
 is "$(rows s.sdb "SELECT source, target, properties FROM graph_edges('web')")" \
     '0|5|{"weight":0.5} 5|0|{"weight":2} 5|5|{"weight":1} ' "reads an edge list from a pipe"
 
-printf '1,2\n,\n2, 3\n' >pairs.csv
+printf '1,2\r\n,\r\n2, 3\r\n' >pairs.csv
 "$sdb" import i.sdb --edges pairs.csv >/dev/null 2>&1
 is "$(rows i.sdb 'SELECT source, target FROM graph_edges')" "1|2 2|3 " "takes no pair as a header"
 
@@ -64,6 +64,9 @@ like "$err" "*key 1 belongs to nodes of several labels*" "does not guess between
 "$sdb" a.sdb "INSERT INTO graph(id, properties)
               VALUES (9, '{\"image\":\"<\\\"\\\\\\u0001\",\"age\":0.1,\"l\":[1]}')"
 run "$sdb" export a.sdb a.graphml
+like "$status:$(echo a.graphml*):$err" "1:a.graphml[*]:*control character*node 9*--keep-going*" \
+    "refuses what GraphML cannot hold"
+run "$sdb" export a.sdb a.graphml --keep-going
 is "$out" "exported 3 nodes and 2 edges" "exports GraphML"
 like "$err" "*replaced 1 control characters*" "and reports what XML cannot hold"
 like "$(cat a.graphml)" '*<key id="k0" for="node" attr.name="age" attr.type="double"/>

@@ -14,6 +14,15 @@ is "$out" "$(cat in.lp)" "the export is the same text"
 run "$sdb" export t.sdb --table cpu out.lp --precision s
 like "$status:$err" "1:*finer than --precision*" "an export does not round times"
 ok "and leaves no file" test ! -e out.lp
+"$sdb" gaps.sdb "CREATE TABLE m(time TIMESTAMP, v REAL);
+    INSERT INTO m VALUES ('2024-01-01 00:00:00', 1.5), ('2024-01-01 00:00:01', NULL)"
+run "$sdb" export gaps.sdb --table m gaps.lp
+like "$status:$(echo gaps.lp*):$err" "1:gaps.lp[*]:*row 2 of m*--keep-going*" \
+    "nor does it drop a row without a metric"
+run "$sdb" export gaps.sdb --table m gaps.lp --keep-going --precision s
+is "$status:$(cat gaps.lp)" "0:m v=1.5 1704067200" "unless that is asked for"
+run "$sdb" export gaps.sdb --table m gaps.csv --keep-going
+like "$status:$err" "2:*applies only to*" "other formats do not take that option"
 
 printf 'm v=1 1\nm v= 2\nm v=3,s="x" 3\n' >bad.lp
 run "$sdb" import new.sdb bad.lp --precision s

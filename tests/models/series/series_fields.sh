@@ -81,6 +81,7 @@ gives "CREATE TABLE r(time TIMESTAMP, a REAL, s STRING, b INT) ENGINE = SERIES(d
 6|5.0
 ok" "a rollup follows the columns"
 "$sdb" export t.sdb --sqlite out.db >/dev/null 2>&1 && "$sdb" import back.sdb out.db >/dev/null
+is "$("$sdb" back.sdb "SELECT row_count, b_sum FROM days")" "2|6" "SQLite gets a rollup's rows"
 "$sdb" export t.sdb --table r out.parquet >/dev/null 2>&1
 is "$("$sdb" back.sdb "SELECT quote(s) FROM r UNION SELECT quote(s) FROM 'out.parquet'")" \
     "'007'

@@ -156,7 +156,7 @@ PRAGMA writable_schema = ON;
 INSERT INTO sqlite_schema VALUES('table', 'vectors', 'vectors', 0,
     'CREATE VIRTUAL TABLE vectors USING vec(a)');
 SQL
-run "$sdb" import other.sdb other.db
+run "$sdb" import other.sdb other.db --keep-going
 like "$status:$err" "0:*skipped virtual table old*FTS4*old_content*module vec*trigger note*" \
     "import reports the modules that sdb lacks"
 kept="SELECT c0body, x, sql FROM old_content, vectors_data, sqlite_schema WHERE name = 'vectors'"
@@ -167,6 +167,9 @@ ok "sdb check needs no module" "$sdb" check other.sdb
 run "$sdb" again.sdb ".read other.sql" "SELECT * FROM vectors"
 like "$status:$err" "1:*no such module: vec" "such a table does not read as empty"
 is "$("$sdb" again.sdb "$kept")" "$wanted" ".dump needs no module"
+"$sdb" other.sdb ".dump vectors" | "$sdb" one.sdb
+is "$("$sdb" one.sdb "SELECT x FROM vectors_data" .tables | xargs)" "42 vectors vectors_data" \
+    "a dump of that table has the tables with its rows"
 "$sdb" export other.sdb back.db >/dev/null
 is "$(sqlite3 back.db "$kept")" "$wanted" "export needs no module"
 sqlite3 other.db .dump >other.sql

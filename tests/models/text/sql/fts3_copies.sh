@@ -56,7 +56,9 @@ queries="$queries; SELECT docid, hex(matchinfo(bare, 'nlx')) FROM bare
     WHERE bare MATCH 'w1* NEAR/0 tea' AND l = 1"
 wanted=$(sqlite3 text.db "$queries")
 run "$sdb" import partial.sdb text.db
-like "$status:$err" "0:*skipped virtual table whole*bare*sdb convert*" "import needs the text"
+like "$status:$err" "1:*cannot import virtual table whole*sdb convert*" "import needs the text"
+run "$sdb" import partial.sdb text.db --keep-going
+like "$status:$err" "0:*skipped virtual table whole*bare*sdb convert*" "or leaves the tables out"
 ok "conversion does not" "$sdb" convert text.db
 answers "$sdb" text.db "it decodes the index"
 is "$("$sdb" text.db "SELECT count(*) FROM sqlite_schema")" 7 "and leaves no shadow tables"

@@ -51,6 +51,7 @@ struct export {
     struct tool *tool;
     const char *graph;
     bool is_dot;
+    bool may_replace; /* characters that the format cannot hold; DOT is only a picture */
     sdb_sql *sql;
     struct target target;
     struct bytebuf out;
@@ -197,6 +198,16 @@ static sdb_status write_row(struct export *x, sdb_stmt *row)
     return SDB_OK;
 }
 
+static int refuse_character(const struct export *x)
+{
+    char place[64] = "the name of a property";
+
+    if (x->open_id >= 0)
+        (void)snprintf(place, sizeof place, "%s %" PRId64, kind_names[x->kind], x->open_id);
+    return tool_fail(x->tool, "GraphML cannot hold a control character or invalid byte in %s; use "
+                     ".dump, or replace such characters with --keep-going", place);
+}
+
 static int run_query(struct export *x, const char *query,
                      sdb_status (*fn)(struct export *x, sdb_stmt *row))
 {
@@ -207,7 +218,8 @@ static int run_query(struct export *x, const char *query,
     if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, x->graph, strlen(x->graph));
     while (!done && status == SDB_OK && (status = sdb_stmt_step(stmt)) == SDB_OK) {
         status = fn(x, stmt);
-        if (x->out.size >= FLUSH_BYTES) done = target_flush(&x->target, &x->out);
+        if (x->replaced && !x->may_replace) done = refuse_character(x);
+        else if (x->out.size >= FLUSH_BYTES) done = target_flush(&x->target, &x->out);
     }
     if (!done && status != SDB_END) done = tool_fail_status(x->tool, status);
     sdb_stmt_free(stmt);
@@ -264,6 +276,7 @@ int graph_export(struct tool *tool, const struct args *args)
     if (args->count != 2 || !is_graph_format(format))
         return tool_misuse(tool, "a graph is exported with: sdb export FILE TARGET, where TARGET "
                            "ends in .graphml or .dot, or with --format graphml or dot");
+    x.may_replace = x.is_dot || args_has(args, OPTION_KEEP_GOING);
     done = args_opening(tool, args);
     if (!done) done = tool_open(tool, args->operand[0].text, TOOL_READ, &db);
     if (done) return done;

@@ -21,6 +21,7 @@ struct line_export {
     const struct tool *tool;
     const char *table;
     int64_t precision_ns;
+    bool keeps_going; /* rows without a metric are left out */
     sdb_stmt *rows; /* the table's columns, and then the time in nanoseconds */
     unsigned time_column;
     struct bytebuf roles; /* of a series table, a byte for each column: 1 if it is in the key */
@@ -132,6 +133,10 @@ static int add_line(struct line_export *e)
         if (!add_name(e, separator, i) || !add_field(e, i)) return refuse(e, i);
         separator = ',';
     }
+    if (separator == ' ' && !e->keeps_going)
+        return tool_fail(e->tool, "line protocol cannot express row %s of %s, whose metrics are "
+                         "all NULL; export as CSV or Parquet, or skip such rows with --keep-going",
+                         tool_number(e->count + 1), e->table);
     bytebuf_add_format(&e->text, " %lld\n", (long long)(time / e->precision_ns));
     if (separator == ' ') e->text.size = start;
     ++*(separator == ' ' ? &e->empty_count : &e->count);
@@ -217,10 +222,12 @@ static int export_table(struct line_export *e, sdb_db *db, const struct args *ar
 
 int series_export(struct tool *tool, const struct args *args)
 {
-    struct line_export e = {.tool = tool, .table = args_text(args, OPTION_TABLE)};
+    struct line_export e = {.tool = tool, .table = args_text(args, OPTION_TABLE),
+                            .keeps_going = args_has(args, OPTION_KEEP_GOING)};
     const char *name = args->operand[args->count - 1].text;
     sdb_db *db;
-    int done = series_refuse_options(tool, args, ACCEPT(FORCE) | ACCEPT(SNAPSHOT));
+    int done =
+        series_refuse_options(tool, args, ACCEPT(FORCE) | ACCEPT(SNAPSHOT) | ACCEPT(KEEP_GOING));
 
     if (!done && !e.table) done = tool_misuse(tool, "line protocol needs --table");
     if (!done && (strstr(name, ".lp.gz") || strstr(name, ".lp.zst")))
