@@ -244,7 +244,7 @@ static sdb_status set_up(sdb_server *server, struct sql_connection *connection)
     TRY(sdb_sql_define(connection->sql, &functions[0]));
     TRY(sdb_sql_define(connection->sql, &functions[1]));
     TRY(sdb__sql_run(connection, "PRAGMA synchronous = OFF; PRAGMA foreign_keys = OFF; "
-                                 "PRAGMA loading_dump = OFF; PRAGMA query_only = OFF"));
+                                 "PRAGMA query_only = OFF"));
     TRY(sdb_sql_set_limit(connection->sql, SDB_LIMIT_ATTACHED, 0));
     TRY(sdb_sql_set_limit(connection->sql, SDB_LIMIT_VALUE_BYTES, sql_options.memory_bytes));
     connection->guard = (struct use_guard){
@@ -282,8 +282,7 @@ static sdb_status open_connection(void *context, void **out_pooled)
 sdb_status sdb__sql_set_foreign_keys(struct sql_connection *connection, bool enforce)
 {
     if (connection->foreign_keys == enforce) return SDB_OK;
-    TRY(sdb__sql_run(connection, enforce ? "PRAGMA foreign_keys = ON"
-                                         : "PRAGMA foreign_keys = 0; PRAGMA loading_dump = OFF"));
+    TRY(sdb__sql_run(connection, enforce ? "PRAGMA foreign_keys = ON" : "PRAGMA foreign_keys = 0"));
     connection->foreign_keys = enforce;
     return SDB_OK;
 }

@@ -148,7 +148,7 @@ static sdb_status repair_tables(struct salvage *s, sdb_db *db)
         if (owner) s->findings[i].table = owner->table;
     }
     TRY(sdb_sql_open(db, NULL, &r.sql));
-    status = sdb_sql_exec(r.sql, "PRAGMA foreign_keys = 0; PRAGMA loading_dump = OFF", NULL, NULL);
+    status = sdb_sql_exec(r.sql, "PRAGMA foreign_keys = 0", NULL, NULL);
     for (const struct saved_entry *e = entries; e && status == SDB_OK; e = e->next) {
         r.table = e->entry.name;
         if (e->table && !e->table->is_view && has_loss(s, r.table))

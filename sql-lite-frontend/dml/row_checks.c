@@ -61,7 +61,7 @@ static sdb_status resolve_null(struct writer *w, unsigned column)
         w->row[column] = *value;
         if (value->type != VALUE_NULL) return sdb__writer_generate(w);
     }
-    if (how == CONFLICT_IGNORE && c->generated) sdb__dump_meets_generated_null(w);
+    if (how == CONFLICT_IGNORE) TRY(sdb__dump_guard_null(w, column));
     return how == CONFLICT_IGNORE ? SDB_END : sdb__writer_violation(w, how, "NOT NULL", c->name);
 }
 

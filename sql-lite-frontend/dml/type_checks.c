@@ -58,7 +58,7 @@ sdb_status sdb__type_checks_run(struct writer *w)
         status = sdb__vector_column_check(column, &w->eval.texts, w->row[i]);
         if (status != SDB_END)
             TRY(status);
-        else if (sdb__dump_has_table(w->eval.run->sql, w->table))
+        else if (sdb__dump_grants(w->eval.run->sql, w->table))
             sdb__dump_warn(w->eval.run->sql, w->table->name,
                            "a vector column holds a value that is no such vector");
         else

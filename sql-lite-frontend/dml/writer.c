@@ -298,7 +298,7 @@ static sdb_status clear_way(struct writer *w, const struct trial *t, uint8_t own
     sdb_status status;
     bool skip;
 
-    if (how == CONFLICT_REPLACE || how == CONFLICT_IGNORE) sdb__dump_meets_key(w, index);
+    if (how == CONFLICT_REPLACE || how == CONFLICT_IGNORE) TRY(sdb__dump_guard_key(w, index));
     if (w->upserts && t->upsert) {
         *out_upsert = t->upsert;
         return SDB_END;

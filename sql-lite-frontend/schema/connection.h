@@ -134,7 +134,7 @@ enum file_access {
 /* A text dump that is being loaded (legacy/exec/dump_mode.h), until a transaction ends. */
 struct dump_state {
     enum { DUMP_NONE, DUMP_POSSIBLE, DUMP_DECLARED } mode;
-    bool has_other_write; /* one that no dump has */
+    bool lacks_exception; /* the running statement has needed one, which was not declared */
     bool names_dialect;   /* it has chosen SQLite's, as dumps of standard databases do */
     bool has_statement;   /* the rows of the running statement may be the dump's */
     uint32_t equal_key;   /* not 0: the entry whose key must hold equal rows for that statement */

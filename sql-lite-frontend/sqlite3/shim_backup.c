@@ -427,7 +427,6 @@ static int open_writer(sqlite3_backup *b)
     if (code == SQLITE_OK)
         code = shim_run_internal(b->writer, NULL, "PRAGMA ignore_check_constraints = ON");
     if (code == SQLITE_OK) code = shim_run_internal(b->writer, NULL, "PRAGMA foreign_keys = 0");
-    if (code == SQLITE_OK) code = shim_run_internal(b->writer, NULL, "PRAGMA loading_dump = OFF");
     return report(b, b->writer, code);
 }
 

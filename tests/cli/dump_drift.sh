@@ -13,29 +13,36 @@ for policy in REPLACE IGNORE; do
     sed 's|/ 1|/ 2|' same.sql >other.sql
     run "$sdb" other.sdb ".read other.sql"
     like "$status:$err" "1:*UNIQUE constraint failed: t.y*" "$policy: a clash is an error"
-    sed 's/ OR ABORT//' other.sql >old.sql
-    run "$sdb" old.sdb ".read old.sql"
-    like "$status:$err" '0:*ON CONFLICT drops a row of "t"*' "$policy: an older dump warns of it"
 done
 
-for column in 'AS (x / 2) UNIQUE ON CONFLICT REPLACE' \
-    'AS (nullif(x, 3)) NOT NULL ON CONFLICT IGNORE'; do
+# SQLite's dumps have no OR ABORT, and Python's have no pragma either.
+for column in 'AS (round(x)) UNIQUE ON CONFLICT REPLACE' 'AS (round(x)) UNIQUE ON CONFLICT IGNORE' \
+    'AS (nullif(x, 2.25)) NOT NULL ON CONFLICT IGNORE'; do
     script="BEGIN; CREATE TABLE t(x, s, y $column);
         INSERT INTO t VALUES(2, replace('a|b', '|', char(10)));
-        INSERT INTO t VALUES(3, 'c'); COMMIT"
-    run "$sdb" :memory: "PRAGMA foreign_keys=OFF; $script"
-    like "$status:$err" '0:*ON CONFLICT drops a row of "t"*' "$column: a dump of SQLite warns"
-    run "$sdb" :memory: "$script"
-    like "$status:$err" '0:*ON CONFLICT drops a row of "t"*' "$column: so does one of Python"
+        INSERT INTO t VALUES(2.25, 'c'); COMMIT; SELECT count(*) FROM t"
+    for head in 'PRAGMA foreign_keys=OFF;' ''; do
+        run "$sdb" :memory: "$head $script"
+        like "$status:$err" '1:*new table t*would drop a row*' "$column: $head the load fails"
+    done
+    run "$sdb" :memory: "PRAGMA loading_dump = ON; $script"
+    is "$status:$out" 0:2 "$column: the pragma keeps both rows"
+    run "$sdb" :memory: "$(echo "$script" | sed 's/INSERT/INSERT OR IGNORE/')"
+    is "$status:$out$err" 0:1 "$column: the statement can ask to drop one"
     run "$sdb" :memory: "$(echo "$script" | sed 's/BEGIN;//; s/; COMMIT//')"
-    is "$status:$err" 0: "$column: a later transaction does not"
+    is "$status:$out$err" 0:1 "$column: in a later transaction the clause acts"
 done
+run "$sdb" :memory: "BEGIN; CREATE TABLE t(id INTEGER PRIMARY KEY, x, note,
+        y AS (trim(x)) UNIQUE ON CONFLICT REPLACE, z AS (lower(note)) UNIQUE ON CONFLICT IGNORE);
+    INSERT INTO t(x, note) VALUES ('a', 'first'), ('a', 'second'), ('b', 'SECOND'); COMMIT;
+    SELECT note FROM t"
+is "$status:$out$err" 0:second "it also acts on equal inputs, and on results that never changed"
 
 # Two spellings of one time, which only an old key tells apart.
 for key in "UNIQUE ON CONFLICT IGNORE) STRICT" \
     "PRIMARY KEY ON CONFLICT REPLACE) STRICT, WITHOUT ROWID"; do
     rm -rf ./*.sdb*
-    "$sdb" a.sdb "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE t(k TIMESTAMP $key;
+    "$sdb" a.sdb "PRAGMA loading_dump=ON; BEGIN; CREATE TABLE t(k TIMESTAMP $key;
         INSERT INTO t VALUES('2020-01-01 10:00:00');
         INSERT INTO t VALUES('2020-01-01 10:00:00.000'); COMMIT" .dump >times.sql 2>/dev/null
     run "$sdb" same.sdb ".read times.sql" "SELECT count(*) FROM t"
@@ -45,7 +52,7 @@ for key in "UNIQUE ON CONFLICT IGNORE) STRICT" \
     like "$status:$err" "1:*UNIQUE constraint failed: t.k*" "$key: it fails without the exceptions"
     sed 's/ OR ABORT//' checked.sql >old.sql
     run "$sdb" old.sdb ".read old.sql"
-    like "$status:$err" '0:*drops a row of "t"*TIMESTAMP*' "$key: an older dump then warns"
+    like "$status:$err" '1:*new table t*would drop a row*' "$key: so does an older dump"
 done
 
 "$sdb" plain.sdb "CREATE TABLE t(x UNIQUE ON CONFLICT REPLACE); CREATE TABLE u(x, y AS (x));

@@ -1,22 +1,21 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# dump_exceptions.sh: each exception for a dump gives a warning, and a new dump states its need.
+# dump_exceptions.sh: the exceptions for a dump need a pragma, which a new dump has where needed.
 . "${srcdir:-.}/tests/lib/tap.sh"
 
 declared='PRAGMA loading_dump=ON;'
 ten="'2024-01-31 10:00:00"
 
-# check NAME WARNING STATEMENTS: they load only as a dump, whose own dump then says so.
+# check NAME WARNING STATEMENTS: they load only after the pragma, which their dump then has.
 check()
 {
     rm -f a.sdb* b.sdb*
     run "$sdb" a.sdb "BEGIN; $3; COMMIT"
     is "$status" 1 "$1: refused outside a dump"
     run "$sdb" a.sdb "pragma foreign_keys = no; begin; $3; COMMIT"
-    like "$status:$err" "0:*\"t\" is loaded as part of a dump*$2*loading_dump = OFF*" \
-        "$1: an old dump warns, and says how to get an error"
-    run "$sdb" b.sdb "PRAGMA foreign_keys = OFF; PRAGMA loading_dump = OFF; BEGIN; $3; COMMIT"
-    is "$status" 1 "$1: that advice works"
+    like "$status:$err" "1:*run PRAGMA loading_dump = ON*" "$1: an old dump fails, with advice"
+    run "$sdb" a.sdb "PRAGMA loading_dump = ON" "PRAGMA foreign_keys = OFF; BEGIN; $3; COMMIT"
+    like "$status:$err" "0:*\"t\" is loaded as part of a dump*$2*" "$1: that advice works"
     "$sdb" a.sdb .dump >a.sql
     is "$(grep -c "^$declared" a.sql)" 1 "$1: a new dump states its need"
     grep -v foreign_keys a.sql >declared.sql
@@ -61,25 +60,10 @@ for script in "t(a CHECK (length(a) > 1)); INSERT INTO t VALUES('a')" \
 do
     run "$sdb" :memory: "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE $script"
     like "$status:$err" "1:*constraint failed*" "no release accepted this: $script"
+    is "$(echo "$err" | grep -c loading_dump)" 0 "so the error has no advice"
 done
 
-table="TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, at TIMESTAMP UNIQUE, n INT, m INT,
-    CHECK (n - m >= 0)) STRICT"
-first="INSERT INTO t VALUES(1, $ten', -1, -1)"
-second="INSERT INTO t VALUES(2, $ten.000', 0, CAST(x'30' AS TEXT))"
-run "$sdb" :memory: "PRAGMA foreign_keys=OFF; BEGIN; CREATE $table; $first; $second; COMMIT"
-like "$status:$err" "0:*two rows are equal*" "a dump has signs and casts"
-for script in "CREATE TEMP $table; $first; $second" \
-    "CREATE $table; CREATE TABLE u(a); $first; $second" \
-    "CREATE $table; INSERT INTO t VALUES(1, datetime($ten'), 0, 0); $second" \
-    "CREATE $table; INSERT INTO t VALUES(1, $ten', 1 + 1, 0); $second" \
-    "CREATE $table; INSERT INTO t(rowid, at) VALUES(1, $ten'); $second" \
-    "CREATE $table; INSERT INTO t VALUES(1, $ten', 1, 2)"; do
-    run "$sdb" :memory: "PRAGMA foreign_keys=OFF; BEGIN; $script"
-    like "$status:$err" "1:*constraint failed*" "no dump has this: $(echo "$script" | tr '\n' ' ')"
-done
-
-run "$sdb" keys.sdb "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE t(a TIMESTAMP UNIQUE) STRICT;
+run "$sdb" keys.sdb "$declared BEGIN; CREATE TABLE t(a TIMESTAMP UNIQUE) STRICT;
     INSERT INTO t VALUES($ten.5'); INSERT INTO t VALUES($ten.50'); INSERT INTO t VALUES($ten.6');
     INSERT INTO t VALUES($ten.60'); COMMIT"
 is "$(echo "$err" | grep -c 'two rows are equal')" 2 "each row that needs an exception warns"
@@ -103,9 +87,5 @@ run "$sdb" fts.sdb "begin; pragma writable_schema = 1;
     CREATE TABLE f_idx(segid, term, pgno); CREATE TABLE f_docsize(id, sz);
     pragma writable_schema = false; SELECT rowid FROM f('word'); commit"
 is "$status:$out" 0:1 "a virtual table of SQLite's dump loads in any spelling"
-
-run "$sdb" :memory: "CREATE TABLE t(a); CREATE TABLE u(a); CREATE VIEW v AS SELECT 1; DROP TABLE u;
-    PRAGMA foreign_keys = OFF; BEGIN; INSERT INTO t VALUES (1); COMMIT; SELECT a FROM t"
-is "$status:$out" 0:1 "a dropped entry is not taken for the newest table"
 
 done_testing

@@ -5,7 +5,8 @@
 #include "tests/sql/sql_fixture.h"
 
 #define TEN "'2024-05-01 10:00:00"
-#define DUMP "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n"
+#define OLD_DUMP "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n"
+#define DUMP "PRAGMA loading_dump = ON;" OLD_DUMP
 
 static struct golden_copy {
     struct io *io;
@@ -326,16 +327,13 @@ START_TEST(a_dump_loads_rows_that_are_refused_now)
         bool loads;
     } forms[] = {
         {"BEGIN;", "INSERT INTO \"t\" VALUES", false},
-        {DUMP, "INSERT INTO \"t\" SELECT * FROM (VALUES", false},
-        {DUMP, "INSERT INTO \"t\"(a, b) VALUES", false},
-        {DUMP, "INSERT OR ABORT INTO \"t\" VALUES", false},
+        {OLD_DUMP, "INSERT INTO \"t\" VALUES", false},
+        {OLD_DUMP, "INSERT INTO \"t\" SELECT * FROM (VALUES", false},
+        {OLD_DUMP, "INSERT OR ABORT INTO \"t\" VALUES", false},
         {DUMP "PRAGMA loading_dump = OFF;", "INSERT INTO \"t\" VALUES", false},
-        {DUMP "UPDATE earlier SET n = 1;", "INSERT INTO \"t\" VALUES", false},
-        {"PRAGMA foreign_keys=OFF; DELETE FROM earlier; BEGIN;", "INSERT INTO t VALUES", false},
-        {"PRAGMA foreign_keys=OFF; PRAGMA foreign_keys=ON; BEGIN;", "INSERT INTO t VALUES", false},
+        {"PRAGMA loading_dump = ON; DELETE FROM earlier; BEGIN;", "INSERT INTO t VALUES", false},
         {"BEGIN; PRAGMA loading_dump = ON;", "INSERT INTO t(a, b) VALUES", true},
-        {"pragma \"Foreign_Keys\" ( 0 ); begin;",
-         "insert  into [t] values", true},
+        {DUMP, "INSERT OR ABORT INTO \"t\" VALUES", true},
         {DUMP, "INSERT INTO \"t\" VALUES", true}};
     const size_t count = sizeof forms / sizeof *forms;
     unsigned warnings;

@@ -543,7 +543,7 @@ static int copy_all(struct copy *c)
 {
     int done = read_texts(c, SCHEMA, 4, take_object);
 
-    if (!done) done = run(c, "PRAGMA foreign_keys = 0; PRAGMA loading_dump = OFF; BEGIN");
+    if (!done) done = run(c, "PRAGMA foreign_keys = 0; BEGIN");
     for (size_t i = 0; i < c->count && !done; i++)
         if (vtab_is_definition(c->objects[i].sql))
             done = sqlitefile_copy_virtual(c, &c->objects[i]);

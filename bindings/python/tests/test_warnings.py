@@ -45,7 +45,7 @@ class WarningTest(DatabaseTest):
             self.assertEqual(self.db.execute(self.query).fetchall(), [(1,)])
 
     def test_exception_of_a_dump_warns(self):
-        script = """PRAGMA foreign_keys = OFF; BEGIN;
+        script = """PRAGMA loading_dump = ON; BEGIN;
             CREATE TABLE t(at TIMESTAMP PRIMARY KEY) STRICT;
             INSERT INTO t VALUES ('2024-01-01 10:00:00');
             INSERT INTO t VALUES ('2024-01-01 10:00:00.000'); COMMIT"""

@@ -66,7 +66,7 @@ static bool check_connection_call(void *context, struct expr *x)
         sdb__matview_refuse(&c->p, "LIKE under PRAGMA case_sensitive_like", "");
     /* This is not among the rules for a stored view, whose tables must stay writable. */
     if (sdb__name_compare(x->name, "time_bucket_gapfill") == 0) {
-        if (dump_is_loading(c->sql))
+        if (sdb__dump_grants(c->sql, NULL))
             sdb__dump_warn(c->sql, c->view, "a maintained view cannot fill gaps");
         else
             sdb__matview_refuse(&c->p, "gap filling", "");

@@ -13,7 +13,7 @@ sdb_status sdb__dump_fill_index(struct sdb_stmt *stmt, const struct definition *
     sdb_txn *txn = stmt->run.txns[d->database];
 
     if (!index->unique || !dump_has_rows_of(sql, index->table) ||
-        !sdb__dump_key_may_have_changed(sql, index))
+        !sdb__dump_key_may_have_changed(sql, index) || !sdb__dump_grants(sql, index->table))
         return SDB_CONSTRAINT;
     TRY(sdb_del_range(txn, index->keyspace, NULL));
     TRY(sdb__schema_mark(sql->databases[d->database].db, txn, sql->schema, d->database, index->id,

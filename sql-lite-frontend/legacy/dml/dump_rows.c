@@ -2,25 +2,15 @@
 /* dump_rows.c: the rows that only a text dump may load (dump_rows.h). */
 #include "sql-lite-frontend/legacy/dml/dump_rows.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/text/warning_list.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/exec/stmt_state.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/legacy/schema/outdated.h"
 #include "sql-lite-frontend/schema/time_keys.h"
-
-/* A dump creates its indexes after all rows. */
-static bool has_created_index(const struct changer *changer)
-{
-    for (const struct index *i = changer->writer->table->indexes; i; i = i->next)
-        if (i->origin == ORIGIN_CREATED) return true;
-    return false;
-}
 
 static bool is_plain_insert(const struct sdb_stmt *stmt)
 {
@@ -31,71 +21,18 @@ static bool is_plain_insert(const struct sdb_stmt *stmt)
            (change->conflict == CONFLICT_DEFAULT || change->conflict == CONFLICT_ABORT);
 }
 
-/* A dump has only the main database, and a table's rows follow its definition. */
-static bool is_newest_table(const struct schema *schema, const struct table *table)
-{
-    const struct made_list *list = &schema->made[DATABASE_MAIN];
-
-    for (size_t i = table->database == DATABASE_MAIN ? list->count : 0; i-- > 0;) {
-        const struct entry *entry = &list->items[i].entry;
-
-        if (list->items[i].state == DROPPED) continue;
-        if (strcmp(entry->kind, "table") == 0 && strncmp(entry->name, "sqlite_", 7) != 0)
-            return sdb__name_compare(entry->name, table->name) == 0;
-    }
-    return false;
-}
-
-/* Dumps write text with a NUL as a cast of a blob, or with ||. A name is TRUE or FALSE. */
-static bool is_part_of_literal(void *context, struct expr *x)
-{
-    (void)context;
-    return x->kind == EXPR_VALUE || x->kind == EXPR_NAME || x->kind == EXPR_UNARY ||
-           x->kind == EXPR_CAST || (x->kind == EXPR_BINARY && x->op == OP_CONCAT);
-}
-
-static bool has_dumped_form(const struct sdb_stmt *stmt)
-{
-    const struct change *change = stmt->parse.statement->change;
-    const struct select *rows = change->select;
-
-    if (has_created_index(stmt->changer) || stmt->parse.params || change->with ||
-        change->conflict != CONFLICT_DEFAULT || change->columns.count || change->returning.count ||
-        change->packed || !rows || rows->before || !rows->values || rows->values->next)
-        return false;
-    for (const struct item *i = rows->values->items.first; i; i = i->next)
-        if (!sdb__expr_walk(i->expr, is_part_of_literal, NULL)) return false;
-    return is_newest_table(stmt->sql->schema, stmt->changer->writer->table);
-}
-
-/* Dumps also write to sqlite_schema, sqlite_sequence and virtual tables, in other forms. */
-static bool may_write_other_rows(const struct sdb_stmt *stmt)
-{
-    const struct statement *statement = stmt->parse.statement;
-    const struct writer *w = stmt->changer ? stmt->changer->writer : NULL;
-
-    if (stmt->entries) return false;
-    if (is_change(stmt))
-        return !w || (!w->table->spec && strncmp(w->table->name, "sqlite_", 7) != 0);
-    return statement->kind == STATEMENT_ALTER_TABLE ||
-           (statement->kind == STATEMENT_CREATE_TABLE && statement->definition->select);
-}
-
 void sdb__dump_note_statement(const struct sdb_stmt *stmt)
 {
     struct dump_state *dump = &stmt->sql->dump;
-    const bool is_declared = dump->mode == DUMP_DECLARED;
 
     if (!stmt->sql->is_explicit) {
         *dump = (struct dump_state){0};
         return;
     }
-    const bool has_form = !stmt->language && !stmt->sql->bulk &&
-                          (stmt->parse.statement->kind == STATEMENT_CREATE_INDEX ||
-                           (is_plain_insert(stmt) && (is_declared || has_dumped_form(stmt))));
-
-    if (!has_form && may_write_other_rows(stmt)) dump->has_other_write = true;
-    dump->has_statement = has_form && (is_declared || !dump->has_other_write);
+    dump->lacks_exception = false;
+    dump->has_statement =
+        !stmt->language && !stmt->sql->bulk &&
+        (stmt->parse.statement->kind == STATEMENT_CREATE_INDEX || is_plain_insert(stmt));
 }
 
 /* ---- what can have changed ---------------------------------------------------------------- */
@@ -149,7 +86,7 @@ bool sdb__expr_may_have_changed(const struct table *table, const struct expr *x)
 }
 
 /* A dump that states its need is believed. `x` may be NULL. */
-static bool is_excused(const struct sdb_sql *sql, const struct table *table, const struct expr *x)
+static bool may_differ(const struct sdb_sql *sql, const struct table *table, const struct expr *x)
 {
     return x && (sql->dump.mode == DUMP_DECLARED || sdb__expr_may_have_changed(table, x));
 }
@@ -159,10 +96,10 @@ static bool has_changed_results(const struct sdb_sql *sql, const struct index *i
     const struct table *table = index->table;
 
     for (const struct part *part = index->parts; part < index->parts + index->count; part++)
-        if (is_excused(sql, table, part->column >= 0 ? table->columns[part->column].generated
+        if (may_differ(sql, table, part->column >= 0 ? table->columns[part->column].generated
                                                      : part->expr))
             return true;
-    return is_excused(sql, table, index->where);
+    return may_differ(sql, table, index->where);
 }
 
 static bool may_have_old_times(const struct table *table, const struct index *index)
@@ -194,36 +131,68 @@ static bool is_spelled_differently(const struct writer *w, const struct index *i
 
 /* ---- exceptions --------------------------------------------------------------------------- */
 
+/* Whether a dump may store a row for which `x` now has a result that the table refuses. */
+static bool excuses_result(const struct writer *w, const struct expr *x, const char *what)
+{
+    struct sdb_sql *sql = w->eval.run->sql;
+
+    if (!dump_has_row_of(w) || !may_differ(sql, w->table, x) || !sdb__dump_grants(sql, w->table))
+        return false;
+    sdb__dump_warn(sql, w->table->name, what);
+    return true;
+}
+
 bool sdb__dump_excuses_check(const struct writer *w, const struct check *check)
 {
-    if (!dump_has_row_of(w) || !is_excused(w->eval.run->sql, w->table, check->expr)) return false;
-    sdb__dump_warn(w->eval.run->sql, w->table->name, "a row fails a CHECK constraint that an "
-                   "earlier release may have computed differently; PRAGMA integrity_check reports "
-                   "it");
-    return true;
+    return excuses_result(w, check->expr, "a row fails a CHECK constraint that an earlier release "
+                          "may have computed differently; PRAGMA integrity_check reports it");
 }
 
 bool sdb__dump_excuses_null(const struct writer *w, unsigned column)
 {
-    const struct column *c = &w->table->columns[column];
+    return excuses_result(w, w->table->columns[column].generated, "a generated column that an "
+                          "earlier release may have computed differently is NULL; PRAGMA "
+                          "integrity_check reports it");
+}
 
-    if (!dump_has_row_of(w) || !is_excused(w->eval.run->sql, w->table, c->generated)) return false;
-    sdb__dump_warn(w->eval.run->sql, w->table->name, "a generated column that an earlier release "
-                   "may have computed differently is NULL; PRAGMA integrity_check reports it");
-    return true;
+/* Whether w->row and w->other differ in a column from which an index is computed. */
+static sdb_status find_other_input(struct writer *w, const struct index *index, bool *out)
+{
+    const struct table *table = w->table;
+    bool *differs = sdb__arena_alloc(&w->eval.texts, (table->column_count + 1) * sizeof *differs);
+
+    if (!differs) return SDB_NOMEM;
+    for (unsigned i = 0; i < table->column_count; i++)
+        differs[i] = (int)i == table->rowid || writer_may_hold_stand_in(w, i) ||
+                     w->row[i].type != w->other[i].type ||
+                     sdb__value_compare(&w->row[i], &w->other[i], ORDERED_BYTES) != 0;
+    differs[table->column_count] = true;
+    sdb__writer_mark_changes(w, NULL, 0, differs);
+    *out = sdb__changes_reach_index(differs, index);
+    return SDB_OK;
+}
+
+/* Whether the source of a dump can have had both w->row and the row w->other_key. */
+static sdb_status may_have_been_distinct(struct writer *w, const struct index *index, bool *out)
+{
+    const struct part *parts = index ? index->parts : w->table->key;
+
+    *out = false;
+    TRY(sdb__writer_read_other(w));
+    if (index && has_changed_results(w->eval.run->sql, index)) TRY(find_other_input(w, index, out));
+    for (unsigned i = 0; i < (index ? index->count : w->table->key_count); i++)
+        *out |= is_spelled_differently(w, index, &parts[i]);
+    return SDB_OK;
 }
 
 sdb_status sdb__dump_admit_key(struct writer *w, const struct index *index, bool *collides)
 {
     struct sdb_sql *sql = w->eval.run->sql;
     const struct table *table = w->table;
-    const struct part *parts = index ? index->parts : table->key;
-    bool was_distinct = index && has_changed_results(sql, index);
+    bool was_distinct;
 
-    TRY(sdb__writer_read_other(w));
-    for (unsigned i = 0; i < (index ? index->count : table->key_count); i++)
-        was_distinct |= is_spelled_differently(w, index, &parts[i]);
-    if (!was_distinct) return SDB_OK;
+    TRY(may_have_been_distinct(w, index, &was_distinct));
+    if (!was_distinct || !sdb__dump_grants(sql, table)) return SDB_OK;
     if (index ? index->state != INDEX_DUPLICATES : !table->has_exact_key) {
         sql->dump.equal_key = index ? index->id : table->id;
         sql->dump.equal_key_database = table->database;
@@ -235,37 +204,39 @@ sdb_status sdb__dump_admit_key(struct writer *w, const struct index *index, bool
     return SDB_OK;
 }
 
-/*
- * The dump mode does not count: a server's connections and Python's dumps have none. Neither does
- * the form of the row, since SQLite's dumps have calls in theirs.
- */
+/* ---- ON CONFLICT clauses ------------------------------------------------------------------ */
+
+/* The dump mode does not count, since Python's dumps have no pragma. */
 static bool may_be_dumped_row(const struct writer *w)
 {
     const struct run *run = w->eval.run;
 
-    return w->conflict == CONFLICT_DEFAULT && !w->upserts && !run->param_count &&
-           !run->sql->trigger_depth && sdb__table_is_new(run->sql, w->table);
+    return w->conflict == CONFLICT_DEFAULT && !w->upserts && !w->is_updating && !run->param_count &&
+           !run->sql->trigger_depth && run->sql->is_explicit &&
+           sdb__table_is_new(run->sql, w->table);
 }
 
-static void warn_of_dropped_row(const struct writer *w, const char *cause)
+static sdb_status refuse_dropped_row(const struct writer *w, const char *constraint)
 {
-    char message[WARNING_BYTES];
-
-    (void)snprintf(message, sizeof message, "ON CONFLICT drops a row of \"%.100s\" because of %s; "
-                   "if this is a dump, its source had that row", w->table->name, cause);
-    sdb_sql_warn(w->eval.run->sql, message);
+    w->eval.run->broken = CONFLICT_ABORT;
+    w->eval.run->sql->dump.lacks_exception = false;
+    return FAIL(SDB_CONSTRAINT, "%s constraint failed in the new table %.100s, whose ON CONFLICT "
+                "clause would drop a row that SQLite or an earlier release may keep; write INSERT "
+                "OR REPLACE or OR IGNORE to drop it, or " DUMP_ADVICE, constraint, w->table->name);
 }
 
-void sdb__dump_meets_generated_null(const struct writer *w)
+sdb_status sdb__dump_guard_null(const struct writer *w, unsigned column)
 {
-    if (may_be_dumped_row(w)) warn_of_dropped_row(w, "a generated column");
+    const struct expr *x = w->table->columns[column].generated;
+
+    return may_be_dumped_row(w) && may_differ(w->eval.run->sql, w->table, x)
+               ? refuse_dropped_row(w, "NOT NULL") : SDB_OK;
 }
 
-void sdb__dump_meets_key(const struct writer *w, const struct index *index)
+sdb_status sdb__dump_guard_key(struct writer *w, const struct index *index)
 {
-    if (!may_be_dumped_row(w)) return;
-    if (index && index_may_use_generated(index))
-        warn_of_dropped_row(w, "a generated column");
-    else if (may_have_old_times(w->table, index))
-        warn_of_dropped_row(w, "an equal TIMESTAMP");
+    bool was_distinct = false;
+
+    if (may_be_dumped_row(w)) TRY(may_have_been_distinct(w, index, &was_distinct));
+    return was_distinct ? refuse_dropped_row(w, "UNIQUE") : SDB_OK;
 }

@@ -6,10 +6,6 @@
  * CHECK whose result has changed. The exceptions apply to plain INSERT and CREATE INDEX, for tables
  * that the dump's transaction has created (dump_mode.h). A key then takes a form that can hold the
  * rows.
- *
- * If the dump is only possible, an INSERT must also be one that dumps have: one whole row of
- * literals, for the newest table of the main database, before its first CREATE INDEX. Any other
- * write to a row table ends the exceptions.
  */
 #ifndef SDB_SQL_LEGACY_DML_DUMP_ROWS_H
 #define SDB_SQL_LEGACY_DML_DUMP_ROWS_H
@@ -20,11 +16,11 @@
 /* Notes a top-level statement that is about to write, unless the dump mode is DUMP_NONE. */
 void sdb__dump_note_statement(const struct sdb_stmt *stmt);
 
-/* Whether the exceptions apply to the rows that are being written to a table. */
+/* Whether a declared or possible dump has the rows that are being written to a table. */
 static inline bool dump_has_rows_of(const struct sdb_sql *sql, const struct table *table)
 {
     return sql->dump.has_statement && !sql->trigger_depth && !sql->is_migrating &&
-           sdb__dump_has_table(sql, table);
+           sdb__table_is_new(sql, table);
 }
 
 static inline bool dump_has_row_of(const struct writer *w)
@@ -51,11 +47,11 @@ bool sdb__dump_excuses_null(const struct writer *w, unsigned column);
 SDB_MUST_USE sdb_status sdb__dump_admit_key(struct writer *w, const struct index *index,
                                             bool *collides);
 /*
- * ON CONFLICT IGNORE is about to drop a row whose generated column is NULL. Warns if the row may be
- * part of a dump, since those of SQLite and of earlier releases lack OR ABORT.
+ * A table's ON CONFLICT IGNORE is about to drop a row for a NULL. SDB_CONSTRAINT: the row may be
+ * part of a dump, and have had another value in its source. Older dumps lack OR ABORT.
  */
-void sdb__dump_meets_generated_null(const struct writer *w);
+SDB_MUST_USE sdb_status sdb__dump_guard_null(const struct writer *w, unsigned column);
 /* The same for a row that REPLACE or IGNORE drops, in an index or in its own key (NULL). */
-void sdb__dump_meets_key(const struct writer *w, const struct index *index);
+SDB_MUST_USE sdb_status sdb__dump_guard_key(struct writer *w, const struct index *index);
 
 #endif

@@ -17,7 +17,7 @@ void sdb__dump_note_foreign_keys(struct sdb_sql *sql)
 
 void sdb__dump_note_dialect(struct sdb_sql *sql, bool is_standard)
 {
-    if (!dump_is_loading(sql)) return;
+    if (sql->dump.mode == DUMP_NONE || !sql->is_explicit) return;
     /* A dump of a standard database turns foreign keys off only for its own rows. */
     if (is_standard && sql->dump.names_dialect) sql->pragmas.has_set_references = false;
     sql->dump.names_dialect = !is_standard;
@@ -35,19 +35,20 @@ bool sdb__table_is_new(const struct sdb_sql *sql, const struct table *table)
     return false;
 }
 
-bool sdb__dump_has_table(const struct sdb_sql *sql, const struct table *table)
+bool sdb__dump_grants(struct sdb_sql *sql, const struct table *table)
 {
-    return dump_is_loading(sql) && sdb__table_is_new(sql, table);
+    if (sql->dump.mode == DUMP_NONE || !sql->is_explicit ||
+        (table && !sdb__table_is_new(sql, table)))
+        return false;
+    sql->dump.lacks_exception = !dump_is_loading(sql);
+    return dump_is_loading(sql);
 }
 
 void sdb__dump_warn(struct sdb_sql *sql, const char *name, const char *what)
 {
-    static const char advice[] = "; if this is no dump, run PRAGMA loading_dump = OFF after "
-                                 "PRAGMA foreign_keys = OFF to get an error instead";
     char message[WARNING_BYTES];
 
     (void)snprintf(message, sizeof message,
-                   "\"%.100s\" is loaded as part of a dump, although %.700s%s", name, what,
-                   sql->dump.mode == DUMP_POSSIBLE ? advice : "");
+                   "\"%.100s\" is loaded as part of a dump, although %.700s", name, what);
     sdb_sql_warn(sql, message);
 }

@@ -90,7 +90,7 @@ static sdb_status refuse_among(struct sdb_stmt *stmt, const struct table *table,
         const bool misreads = misreads_time(&p, stmt->sql->schema, table,
                                             column < 0 ? NULL : &table->columns[column], c->expr);
 
-        if (misreads && sdb__dump_has_table(stmt->sql, table))
+        if (misreads && sdb__dump_grants(stmt->sql, table))
             sdb__dump_warn(stmt->sql, table->name,
                            "a CHECK constraint or generated column " MISREAD_TIME_ADVICE);
         else if (misreads)

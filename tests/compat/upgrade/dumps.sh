@@ -32,7 +32,14 @@ expected=$("$old" own.sdb "$rows" | xargs)
 like "$expected" "1 *7*" "$version has written its rows"
 
 "$old" export own.sdb own.dump >/dev/null && "$sdb" import binary.sdb own.dump >/dev/null
-"$old" own.sdb .dump | "$sdb" text.sdb 2>/dev/null
+"$old" own.sdb .dump >own.sql
+run "$sdb" plain.sdb ".read own.sql"
+if [ "$status" = 0 ]; then
+    is "$("$sdb" plain.sdb "$rows" | xargs)" "$expected" "the text dump loads whole"
+else
+    like "$err" "*PRAGMA loading_dump = ON*" "the text dump names the pragma that it needs"
+fi
+"$sdb" text.sdb "PRAGMA loading_dump = ON" ".read own.sql" 2>/dev/null
 "$sdb" --readonly own.sdb .dump | "$sdb" unmigrated.sdb 2>/dev/null
 "$sdb" own.sdb .dump | "$sdb" migrated.sdb 2>/dev/null
 for name in own binary text unmigrated migrated; do

@@ -265,7 +265,7 @@ END_TEST
 
 START_TEST(a_dump_of_an_earlier_release_loads)
 {
-    DO("CREATE TABLE before(v VECTOR(3));\nPRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n"
+    DO("CREATE TABLE before(v VECTOR(3));\nPRAGMA loading_dump=ON;\nBEGIN TRANSACTION;\n"
        "CREATE TABLE p(v VECTOR(3) CHECK (v <> 0)); CREATE TABLE c(v F32_BLOB(3))"
        " ENGINE = column;"
        "INSERT INTO p VALUES('hello'); INSERT INTO c VALUES(1.5)");

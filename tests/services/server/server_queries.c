@@ -108,9 +108,9 @@ START_TEST(requests_share_no_state)
     EXPECT(client_sql(WRITER, "PRAGMA loading_dump = ON; CREATE TABLE d(v VECTOR(2))"), 200, "");
     EXPECT(client_sql(WRITER, "PRAGMA loading_dump = ON; CREATE TABLE e(v VECTOR(2)); "
                               "INSERT INTO e VALUES ('x')"), 409, "a vector must be");
-    EXPECT(client_sql(WRITER, "CREATE TABLE g(x, y AS (x / 2) UNIQUE ON CONFLICT REPLACE); "
-                              "INSERT INTO g VALUES (2); INSERT INTO g VALUES (3)"),
-           200, "ON CONFLICT drops a row");
+    EXPECT(client_sql(WRITER, "CREATE TABLE g(x, y AS (round(x)) UNIQUE ON CONFLICT REPLACE); "
+                              "INSERT INTO g VALUES (2); INSERT INTO g VALUES (2.25)"),
+           409, "would drop a row");
     EXPECT(client_sql(WRITER, "PRAGMA legacy_behaviors"), 200, "");
     EXPECT(client_sql(ADMIN, "BEGIN"), 403, "one transaction");
     EXPECT(client_sql(WRITER, "SAVEPOINT s"), 200, "");

@@ -277,7 +277,7 @@ START_TEST(a_difference_of_times_compares_with_zero)
     BALKS("INSERT INTO t VALUES ('2024-06-01', '2024-05-01')", "CHECK constraint failed");
     GIVES("SELECT took, b - a = 0, b - a BETWEEN 0 AND '1 hour' FROM t", "1|0|0;0|1|1");
     /* An earlier release compared the years, so its dump may have such a row. */
-    DO("PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE u(a TIMESTAMP, b TIMESTAMP, "
+    DO("PRAGMA loading_dump=ON; BEGIN; CREATE TABLE u(a TIMESTAMP, b TIMESTAMP, "
        "CHECK (b - a >= 0)) STRICT; INSERT INTO \"u\" VALUES('2024-06-01','2024-05-01'); COMMIT");
     GIVES("UPDATE u SET b = a RETURNING b - a = 0", "1");
 }
@@ -399,7 +399,7 @@ START_TEST(definitions_that_expect_numbers_get_them)
 {
     unsigned warnings = 0;
 
-    DO("PRAGMA foreign_keys=OFF; BEGIN;"
+    DO("PRAGMA loading_dump=ON; BEGIN;"
        "CREATE TABLE t(d DATE, ts TIMESTAMP, p DECIMAL(9, 2), year INT AS (d + 0), "
        "age INT AS (ts - d), twice ANY AS (iif(p > 0, p * 2, 0)), CHECK (ts - d < 5), "
        "CHECK (ts - d BETWEEN 1 AND 3)) STRICT; COMMIT; ALTER TABLE t ADD CHECK (p > 0)");
