@@ -53,10 +53,12 @@ check "a corrected function" "fails a CHECK" \
     "CREATE TABLE t(a, CHECK (round(a, 1) = 1.2)); INSERT INTO t VALUES(1.25)"
 check "NOCASE keys with a NUL" "two rows are equal" \
     "CREATE TABLE t(k TEXT COLLATE NOCASE PRIMARY KEY, v) WITHOUT ROWID;
-    INSERT INTO t VALUES(CAST(x'610062' AS TEXT), 1); INSERT INTO t VALUES(CAST(x'610063' AS TEXT), 2)"
+    INSERT INTO t VALUES(CAST(x'610062' AS TEXT), 1);
+    INSERT INTO t VALUES(CAST(x'610063' AS TEXT), 2)"
 for script in "t(a CHECK (length(a) > 1)); INSERT INTO t VALUES('a')" \
     "t(a COLLATE NOCASE UNIQUE); INSERT INTO t VALUES('a'); INSERT INTO t VALUES('A')" \
-    "t(a); INSERT INTO t VALUES('a'); INSERT INTO t VALUES('A'); CREATE UNIQUE INDEX i ON t(lower(a))"
+    "t(a); INSERT INTO t VALUES('a'); INSERT INTO t VALUES('A');
+     CREATE UNIQUE INDEX i ON t(lower(a))"
 do
     run "$sdb" :memory: "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE $script"
     like "$status:$err" "1:*constraint failed*" "no release accepted this: $script"

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "tests/engine/sim/workload/activities.h"
+#include "tests/engine/sim/workload/old_entries.h"
 #include "tests/engine/sim/workload/sql_model.h"
-#include "tests/sql/outdate.h"
 
 enum { NAME_BYTES = 32 };
 
@@ -59,8 +59,8 @@ static bool reindex(struct sql_model *model, struct connection *c)
 static bool outdate_results(struct sql_model *model, struct connection *c)
 {
     (void)model;
-    return run_sql(c, "BEGIN") == SDB_OK && CALL(c->client, outdate_entries(c->sql)) == SDB_OK &&
-           end_transaction(c);
+    return run_sql(c, "BEGIN") == SDB_OK &&
+           CALL(c->client, lower_semantics_versions(c->sql)) == SDB_OK && end_transaction(c);
 }
 
 /* ---- tables ---- */
