@@ -58,7 +58,7 @@ sdb_status sdb__set_optimizations(struct sdb_sql *sql, const struct statement *p
         list += size;
     }
     if (disabled != sql->pragmas.disabled_optimizations) session_expire_plans(sql);
-    sql->pragmas.disabled_optimizations = (uint8_t)disabled;
+    sql->pragmas.disabled_optimizations = (uint16_t)disabled;
     write_names(sql);
     return SDB_OK;
 }

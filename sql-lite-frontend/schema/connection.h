@@ -144,8 +144,8 @@ struct dump_state {
 /* The settings that can change a query. Readers copy and compare its bytes (reader_profile.h). */
 struct sql_pragmas {
     unsigned disabled;              /* a bit for each sdb_feature that is off */
+    uint16_t disabled_optimizations; /* enum optimization; this width leaves no padding */
     uint8_t real_digits;            /* fp_digits; 0: the default of 15 */
-    uint8_t disabled_optimizations; /* enum optimization */
     uint8_t file_access;            /* enum file_access */
     bool references;                /* foreign_keys */
     bool has_set_references;        /* otherwise `references` follows the dialect */

@@ -134,9 +134,7 @@ sdb_status sdb__keyspace_copy_finish(struct keyspace_copy *copy, uint32_t featur
     sdb_db *db = copy->to->db;
 
     /* An owner sets all features with one checkpoint, which leaves nothing for the one below. */
-    if (features)
-        TRY(db_is_guest(db) ? sdb__db_need_feature(db, features)
-                            : sdb__db_need_feature(db, features));
+    TRY(sdb__db_need_feature(db, features));
     if (!copy->has_skipped_log || db->is_memory || MUTANT(copied_pages_not_checkpointed))
         return SDB_OK;
     return sdb__db_checkpoint(db, false);

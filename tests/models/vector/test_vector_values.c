@@ -269,7 +269,7 @@ START_TEST(a_dump_of_an_earlier_release_loads)
        "CREATE TABLE p(v VECTOR(3) CHECK (v <> 0)); CREATE TABLE c(v F32_BLOB(3))"
        " ENGINE = column;"
        "INSERT INTO p VALUES('hello'); INSERT INTO c VALUES(1.5)");
-    BALKS("INSERT INTO p VALUES(0)", "CHECK constraint failed");
+    BALKS("INSERT OR FAIL INTO p VALUES(0)", "CHECK constraint failed");
     BALKS("INSERT INTO before VALUES('[1]')", "expected a vector of 3");
     GIVES("COMMIT; SELECT * FROM p, c", "hello|1.5");
     BALKS("INSERT INTO p VALUES('hello')", "change the column's type or set PRAGMA ignore_check");
