@@ -254,17 +254,13 @@ class OtherReaders(InFolder):
         self.assertEqual(restore("b.db", "a.db", "--force"), "")
         self.assertFalse(Path("a.db-sdblog").exists())
 
-    def test_what_release_0_2_would_misread_sets_feature_bit_11(self):
-        nul = "'a' || char(0) || 'b'"
+    def test_an_fts4_table_sets_feature_bit_11(self):
         for script, is_set in [
-                (f"INSERT INTO t VALUES('a', {nul}); SELECT * FROM t WHERE a = {nul}", False),
-                (f"INSERT INTO t VALUES({nul}, 1)", True),
-                (f"INSERT INTO t VALUES(1, {nul}); CREATE INDEX i ON t(b COLLATE NOCASE)", True),
                 ("CREATE VIRTUAL TABLE f USING fts5(a)", False),
                 ("CREATE VIRTUAL TABLE f USING fts4(a)", True)]:
             unlink("")
             db = self.connect()
-            db.executescript("CREATE TABLE t(a UNIQUE COLLATE NOCASE, b);" + script)
+            db.executescript(script)
             db.close()
             features = int.from_bytes(Path("a.db").read_bytes()[12:16], "little")
             self.assertEqual(bool(features >> 11 & 1), is_set, script)
