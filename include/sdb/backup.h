@@ -14,16 +14,17 @@ extern "C" {
 #endif
 
 /*
- * Like sdb_backup, but the copy has no deleted or replaced data, and the database's disk may be
- * full. Compression dictionaries are trained again. `progress` gets estimates, and may be NULL.
+ * Like sdb_backup, but the copy has no data that was deleted or replaced before the call, and no
+ * old name: that of a renamed table, or an unused one of a graph. The database's disk may be full.
+ * Compression dictionaries are trained again. `progress` gets estimates, and may be NULL.
  *
  * Tables and indexes of the SQL schema that still store deleted rows are merged. If the database
  * has a log archive, that happens in the database, so that the copy can be rolled forward.
- * Otherwise the database is only read, and a copy that had to be merged is a new database, which
- * sdb_restore and sdb_backup_incremental refuse.
- *   SDB_END     The copy is complete, but may have deleted rows, because a database with an
- *               archive could not be merged, or a prepared transaction is in the way. sdb_errmsg
- *               has the cause.
+ * Otherwise the database is only read, and a copy that had to be merged, or had an old name, is
+ * a new database, which sdb_restore and sdb_backup_incremental refuse.
+ *   SDB_INVALID The database has a log archive that could not roll the copy forward, because it
+ *               keeps an old name, or could not be merged. sdb_errmsg has the cause.
+ *   SDB_BUSY    A prepared transaction is in the way.
  *   SDB_EXISTS  There is a file at `path`.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_backup_clean(sdb_db *db, const char *path,
@@ -37,7 +38,8 @@ enum { SDB_BACKUP_READONLY = 1 }; /* never commit to the database, as if it were
 /*
  * Writes the bytes of such a copy to the memory that `allocate` returns, and uses no disk. It needs
  * as much memory again while it runs. It may still fail after its one call of `allocate`.
- * `flags` is 0 or SDB_BACKUP_READONLY. SDB_END is as above.
+ * `flags` is 0 or SDB_BACKUP_READONLY. Where sdb_backup_clean gives SDB_INVALID, this makes a clean
+ * copy that is a new database, and returns SDB_END.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_backup_to_memory(sdb_db *db, unsigned flags,
                                                      sdb_image_fn allocate, void *context);

@@ -69,6 +69,12 @@ struct model_type {
      */
     sdb_status (*recompute_hints)(struct model *model, sdb_txn *txn, model_put_fn put,
                                   void *context);
+    /*
+     * Only reads. Passes to `put` a replacement for each entry with a name that nothing uses any
+     * more. They are for a copy, which then cannot replay the log.
+     */
+    sdb_status (*replace_unused_names)(struct model *model, sdb_txn *txn, model_put_fn put,
+                                       void *context);
 };
 
 /* The shared part of one model in one keyspace. Valid as long as the handle (keyspace_hold.h). */

@@ -42,3 +42,14 @@ sdb_status sdb__model_recompute_hints(sdb_keyspace *keyspace, sdb_txn *txn, mode
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     return model->type->recompute_hints(model, txn, put, context);
 }
+
+sdb_status sdb__model_replace_unused_names(sdb_keyspace *keyspace, sdb_txn *txn, model_put_fn put,
+                                           void *context)
+{
+    struct model *model = model_in(keyspace);
+    const sdb_status status =
+        model && model->type->replace_unused_names ? sdb__kind_has_entries(txn, keyspace) : SDB_END;
+
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    return model->type->replace_unused_names(model, txn, put, context);
+}

@@ -15,5 +15,7 @@ SDB_MUST_USE sdb_status sdb__model_find_deleted(sdb_txn *txn, sdb_keyspace *keys
 bool sdb__model_has_hints(sdb_keyspace *keyspace);
 SDB_MUST_USE sdb_status sdb__model_recompute_hints(sdb_keyspace *keyspace, sdb_txn *txn,
                                                    model_put_fn put, void *context);
+SDB_MUST_USE sdb_status sdb__model_replace_unused_names(sdb_keyspace *keyspace, sdb_txn *txn,
+                                                        model_put_fn put, void *context);
 
 #endif

@@ -7,7 +7,8 @@
  *
  * A model is purged only if it stores deleted data. A purge commits, after which the source's log
  * no longer applies to the copy. So the models of a source with a log archive are purged in the
- * source, before the copy begins, and never in the copy.
+ * source, before the copy begins. If that fails, or a keyspace has to be renamed (current_names.c),
+ * the copy is still cleaned, and so cannot be rolled forward. sdb_backup_clean refuses that.
  */
 #include "sql-lite-frontend/api/clean_backup.h"
 
@@ -24,6 +25,7 @@
 #include "index/kv/extras/clean_copy.h"
 #include "index/model/data_kind.h"
 #include "index/model/model_deleted.h"
+#include "sql-lite-frontend/api/current_names.h"
 #include "sql-lite-frontend/pragma/secure_delete.h"
 
 static sdb_status open_models_with(sdb_db *db, const sdb_sql_options *options)
@@ -111,9 +113,12 @@ sdb_status sdb__sql_purge_model(sdb_keyspace *keyspace)
 /* ---- purging ------------------------------------------------------------------------------ */
 
 struct purge {
+    const sdb_allocator *allocator; /* of the caller's handle, which outlasts a guest's reader */
     bool is_archived;
-    char cause[300];  /* why a model could not be purged, or empty */
-    bool has_remains; /* the copy keeps deleted data */
+    bool must_roll_forward; /* if the source is archived */
+    bool has_left_archive;  /* the copy has changes that the archive lacks */
+    char cause[400];        /* why the source could not be cleaned, or empty */
+    struct current_names names;
     struct unlogged_copy *copy;
     struct schema *schema; /* of the copy */
     bool has_orphans;
@@ -135,6 +140,18 @@ static void note_cause(struct purge *p, const char *cause)
     (void)snprintf(p->cause, sizeof p->cause, "%.*s", (int)sizeof p->cause - 1, cause);
 }
 
+/* Comes before any change to the copy that the source's log does not have. */
+static sdb_status leave_archive(struct purge *p)
+{
+    if (!p->is_archived) return SDB_OK;
+    assert(p->cause[0]);
+    p->has_left_archive = true;
+    if (!p->must_roll_forward) return SDB_OK;
+    return FAIL(SDB_INVALID, "a clean backup could not be rolled forward with the log archive, "
+                "because the database itself cannot be cleaned: %s. Make an ordinary backup for "
+                "that, or an independent clean copy with VACUUM INTO", p->cause);
+}
+
 /* A model that fails or lacks room does not keep the others from being purged. */
 static sdb_status purge_in_source(void *context, sdb_keyspace *keyspace)
 {
@@ -146,12 +163,13 @@ static sdb_status purge_in_source(void *context, sdb_keyspace *keyspace)
     return SDB_OK;
 }
 
-/* What stays in the source is found in the copy, and reported with the cause. */
+/* What stays in the source is found in the copy. A connection that may write drops orphans. */
 static sdb_status prepare_source(sdb_db *db, bool may_write, struct purge *p)
 {
     sdb_log_archive_info archive = {.size = sizeof archive};
     const sdb_status status = sdb__log_archive_find_own(db);
 
+    p->allocator = db->allocator;
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     p->is_archived = true;
     TRY(sdb_log_archive_stat(db, &archive));
@@ -163,7 +181,7 @@ static sdb_status prepare_source(sdb_db *db, bool may_write, struct purge *p)
         note_cause(p, archive.warning);
         return SDB_OK;
     }
-    if (sdb__sql_open_models(db) != SDB_OK) note_cause(p, sdb_errmsg());
+    if (open_models_with(db, NULL) != SDB_OK) note_cause(p, sdb_errmsg());
     return sdb__sql_each_keyspace(db, purge_in_source, p);
 }
 
@@ -172,7 +190,9 @@ static sdb_status note_orphan(void *context, sdb_keyspace *keyspace)
     struct purge *p = context;
 
     if (!sdb__keyspace_is_orphan(p->schema, DATABASE_MAIN, keyspace->name)) return SDB_OK;
-    const sdb_status status = look_in(keyspace, sdb__kind_has_entries);
+    /* After the source has been cleaned, an empty one is being created or dropped right now. */
+    const sdb_status status =
+        p->is_archived && !p->cause[0] ? look_in(keyspace, sdb__kind_has_entries) : SDB_OK;
 
     if (status == SDB_OK) p->has_orphans = true;
     return status == SDB_END ? SDB_OK : status;
@@ -209,21 +229,46 @@ static sdb_status replace_hints(struct unlogged_copy *copy, sdb_keyspace *keyspa
     return status == SDB_OK ? sdb__flush_unlogged(copy->to, &copy->batch) : status;
 }
 
+/* If the source has been cleaned, what is left was deleted after the call began, and may stay. */
 static sdb_status purge_in_copy(void *context, sdb_keyspace *keyspace)
 {
     struct purge *p = context;
-    sdb_status status = look_in(keyspace, sdb__model_find_deleted);
+    const sdb_status status = look_in(keyspace, sdb__model_find_deleted);
 
     if (status < SDB_OK) return status;
-    if (status == SDB_OK) {
-        if (!p->is_archived) {
-            status = sdb__sql_purge_model(keyspace);
-            if (status != SDB_BUSY) return status;
-            note_cause(p, sdb_errmsg());
-        }
-        p->has_remains = true;
-    }
-    return replace_hints(p->copy, keyspace);
+    if (status != SDB_OK || (p->is_archived && !p->cause[0]))
+        return replace_hints(p->copy, keyspace);
+    TRY(leave_archive(p));
+    const sdb_status purged = sdb__sql_purge_model(keyspace);
+
+    if (purged != SDB_BUSY) return purged;
+    return FAIL(SDB_BUSY, "a prepared transaction keeps deleted rows in the copy: commit it or "
+                "roll it back, or make an ordinary backup");
+}
+
+static sdb_status put_unused_name(void *context, sdb_keyspace *keyspace, sdb_slice key,
+                                  sdb_slice value)
+{
+    struct purge *p = context;
+
+    if (keyspace->db->prepared.count) /* it may use the name */
+        return FAIL(SDB_BUSY, "a prepared transaction keeps a graph's unused names in the copy: "
+                    "commit it or roll it back, or make an ordinary backup");
+    note_cause(p, "it keeps the unused names of a graph");
+    TRY(leave_archive(p));
+    return sdb_put(NULL, keyspace, key, value);
+}
+
+static sdb_status replace_unused_names(void *context, sdb_keyspace *keyspace)
+{
+    sdb_txn *txn;
+
+    TRY(sdb_txn_begin(keyspace->db, SDB_TXN_READ, &txn));
+    const sdb_status status =
+        sdb__model_replace_unused_names(keyspace, txn, put_unused_name, context);
+
+    sdb_txn_abort(txn);
+    return status;
 }
 
 static sdb_status purge_copy(void *context, struct unlogged_copy *copy)
@@ -232,52 +277,121 @@ static sdb_status purge_copy(void *context, struct unlogged_copy *copy)
 
     if (MUTANT(copy_not_purged)) return SDB_OK;
     p->copy = copy;
+    const uint64_t commit = copy->to->last_commit;
+
     TRY(find_orphans(p, copy->to));
-    p->has_remains = p->has_orphans && p->is_archived;
-    /* The first connection that may write drops the orphans. */
-    TRY(p->has_orphans && !p->is_archived ? open_models_with(copy->to, NULL)
-                                          : sdb__sql_open_models(copy->to));
-    return sdb__sql_each_keyspace(copy->to, purge_in_copy, p);
+    /* The first connection that may write drops the orphans, except those of a prepared one. */
+    TRY(p->has_orphans ? open_models_with(copy->to, NULL) : sdb__sql_open_models(copy->to));
+    if (copy->to->last_commit != commit) {
+        if (!p->cause[0]) note_cause(p, "a table is being created or dropped");
+        TRY(leave_archive(p));
+    }
+    TRY(sdb__sql_each_keyspace(copy->to, purge_in_copy, p));
+    return sdb__sql_each_keyspace(copy->to, replace_unused_names, p);
 }
 
-static sdb_status report_remains(const struct purge *p)
+/* ---- old names ---------------------------------------------------------------------------- */
+
+static sdb_status find_old_names(void *context, sdb_db *source, sdb_txn *txn)
 {
-    if (!p->has_remains) return SDB_OK;
-    if (!p->is_archived)
-        return FAIL(SDB_END, "the copy may have deleted rows, because %s", p->cause);
-    return FAIL(SDB_END, "the copy may have deleted rows: to keep it valid for the log archive, "
-                "they must be removed in the database itself, but %s",
-                p->cause[0] ? p->cause : "they were deleted while the copy was being prepared");
+    struct purge *p = context;
+
+    sdb__current_names_done(&p->names); /* a guest's copy may begin again */
+    TRY(sdb__current_names_read(&p->names, p->allocator, txn));
+    if (!p->names.renamed) return SDB_OK;
+    /* A prepared transaction refers to its keyspaces by name. */
+    sdb_keyspace *prepared = atomic_load(&source->prepared.keyspace);
+    const sdb_status status = prepared ? sdb__kind_has_entries(txn, prepared) : SDB_END;
+
+    if (status < SDB_OK) return status;
+    if (status == SDB_OK)
+        return FAIL(SDB_BUSY, "a prepared transaction keeps the old name of %s in the copy: commit "
+                    "it or roll it back, or make an ordinary backup", p->names.renamed);
+    (void)snprintf(p->cause, sizeof p->cause, "it keeps the old name of %.200s", p->names.renamed);
+    return leave_archive(p);
+}
+
+/* An orphan is copied too, and then dropped unless a prepared transaction needs it. */
+static void name_in_copy(void *context, const char *stored, char out[SDB_KEYSPACE_NAME_MAX + 1])
+{
+    const struct purge *p = context;
+
+    (void)sdb__current_names_keyspace(&p->names, stored, out);
+}
+
+static sdb_status put_renamed_entries(struct purge *p, struct unlogged_copy *copy,
+                                      sdb_cursor *cursor, sdb_keyspace *target)
+{
+    sdb_slice key, value;
+    sdb_status status;
+
+    while ((status = sdb_cursor_next(cursor, &key, &value)) == SDB_OK) {
+        TRY(sdb__current_names_record(&p->names, key, &value));
+        TRY(sdb__unlogged_copy_put(copy, target, key, value));
+    }
+    return status == SDB_END ? sdb__flush_unlogged(copy->to, &copy->batch) : status;
+}
+
+static sdb_status fill_renamed_schema(void *context, struct unlogged_copy *copy,
+                                      sdb_keyspace *source, sdb_keyspace *target)
+{
+    struct purge *p = context;
+    sdb_cursor *cursor;
+
+    if (!p->names.renamed || strcmp(source->name, SCHEMA_KEYSPACE) != 0) return SDB_END;
+    TRY(sdb_cursor_open(copy->from, source, NULL, &cursor));
+    const sdb_status status = put_renamed_entries(p, copy, cursor, target);
+
+    sdb_cursor_close(cursor);
+    return status;
+}
+
+static const struct clean_copy_renaming current_name_renaming = {find_old_names, name_in_copy,
+                                                                 fill_renamed_schema};
+
+/* ---- the copies --------------------------------------------------------------------------- */
+
+static sdb_status end_purge(struct purge *p, sdb_status status)
+{
+    sdb__current_names_done(&p->names);
+    if (status != SDB_OK || !p->has_left_archive) return status;
+    return FAIL(SDB_END, "the copy is a new database, which the log archive cannot roll forward, "
+                "because the database itself cannot be cleaned: %s", p->cause);
+}
+
+static sdb_status write_clean_file(sdb_db *db, bool may_write, struct purge *p, const char *path,
+                                   sdb_progress_fn progress, void *context)
+{
+    const struct clean_copy_options options = {purge_copy, p, progress, context,
+                                               &current_name_renaming};
+
+    TRY(prepare_source(db, may_write, p));
+    return end_purge(p, sdb__clean_copy_to_file(db, path, &options));
 }
 
 sdb_status sdb__backup_clean(sdb_db *db, bool may_write, const char *path, sdb_progress_fn progress,
                              void *context)
 {
-    struct purge purge = {0};
-
-    TRY(prepare_source(db, may_write, &purge));
-    TRY(sdb__clean_copy_to_file(
-        db, path, &(struct clean_copy_options){purge_copy, &purge, progress, context}));
-    return report_remains(&purge);
+    return write_clean_file(db, may_write, &(struct purge){0}, path, progress, context);
 }
 
 sdb_status sdb_backup_clean(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)
 {
     if (!db) return FAIL(SDB_INVALID, "sdb_backup_clean: db is NULL");
-    return sdb__backup_clean(db, true, path, progress, context);
+    return write_clean_file(db, true, &(struct purge){.must_roll_forward = true}, path, progress,
+                            context);
 }
 
 sdb_status sdb_backup_to_memory(sdb_db *db, unsigned flags, sdb_image_fn allocate, void *context)
 {
     struct purge purge = {0};
+    const struct clean_copy_options options = {.purge = purge_copy, .purge_context = &purge,
+                                               .renaming = &current_name_renaming};
 
     if (!db || !allocate) return FAIL(SDB_INVALID, "sdb_backup_to_memory: an argument is NULL");
     if (flags & ~(unsigned)SDB_BACKUP_READONLY)
         return FAIL(SDB_INVALID, "sdb_backup_to_memory: unknown flags 0x%x", flags);
     TRY(sdb__db_require_whole(db));
     TRY(prepare_source(db, !(flags & SDB_BACKUP_READONLY), &purge));
-    TRY(sdb__clean_copy_to_memory(
-        db, allocate, context,
-        &(struct clean_copy_options){.purge = purge_copy, .purge_context = &purge}));
-    return report_remains(&purge);
+    return end_purge(&purge, sdb__clean_copy_to_memory(db, allocate, context, &options));
 }

@@ -8,7 +8,10 @@
 
 struct schema;
 
-/* sdb_backup_clean for a connection, which may be read-only. */
+/*
+ * The copy of VACUUM INTO, whose connection may be read-only. It is like sdb_backup_clean, but
+ * returns SDB_END as sdb_backup_to_memory does.
+ */
 SDB_MUST_USE sdb_status sdb__backup_clean(sdb_db *db, bool may_write, const char *path,
                                           sdb_progress_fn progress, void *context);
 
@@ -27,6 +30,8 @@ SDB_MUST_USE sdb_status sdb__sql_purge_model(sdb_keyspace *keyspace);
 /* True for a keyspace of a table or index, and of one that the schema lacks (session.c). */
 bool sdb__keyspace_has_rows(const char *name);
 bool sdb__keyspace_is_orphan(const struct schema *schema, int database, const char *name);
+/* The length of a keyspace's name, without the suffix of an access method's extra keyspace. */
+size_t sdb__keyspace_owner_length(const char *name);
 
 /* What VACUUM of the main database does after sdb_kinds_vacuum, with the progress of sdb_vacuum. */
 SDB_MUST_USE sdb_status sdb__sql_vacuum_and_erase(sdb_sql *sql, sdb_progress_fn progress,

@@ -50,6 +50,16 @@ static struct replaced_keyspace *find_replaced(const struct clean_dump *d,
     return NULL;
 }
 
+static sdb_status note_replacement(void *out_found, sdb_keyspace *keyspace, sdb_slice key,
+                                   sdb_slice value)
+{
+    (void)keyspace;
+    (void)key;
+    (void)value;
+    *(bool *)out_found = true;
+    return SDB_OK;
+}
+
 static sdb_status choose_treatment(void *context, sdb_keyspace *keyspace)
 {
     struct clean_dump *d = context;
@@ -58,9 +68,13 @@ static sdb_status choose_treatment(void *context, sdb_keyspace *keyspace)
     if (d->name && strcmp(d->name, keyspace->name) != 0) return SDB_OK;
     if (!sdb__keyspace_is_orphan(d->schema, DATABASE_MAIN, keyspace->name)) {
         const sdb_status status = sdb__model_find_deleted(d->copy.from, keyspace);
+        bool has_replacements = sdb__model_has_hints(keyspace);
 
         if (status < SDB_OK) return status;
-        if (status == SDB_END && !sdb__model_has_hints(keyspace)) return SDB_OK;
+        if (status == SDB_END)
+            TRY(sdb__model_replace_unused_names(keyspace, d->copy.from, note_replacement,
+                                                &has_replacements));
+        if (status == SDB_END && !has_replacements) return SDB_OK;
         treatment = status == SDB_OK ? PURGE : REPLACE_HINTS;
     }
     TRY(sdb__mem_reserve(d->db->allocator, &d->replaced, &d->capacity, d->count + 1,
@@ -115,8 +129,10 @@ static sdb_status copy_if_needed(void *context, sdb_keyspace *source)
     if (r) r->target = target;
     if (r ? r->treatment == LEAVE_EMPTY : !is_read_by_purge(d, source)) return SDB_OK;
     TRY(sdb__unlogged_copy_keyspace(&d->copy, source, target));
-    if (!r || r->treatment != REPLACE_HINTS) return SDB_OK;
-    TRY(sdb__model_recompute_hints(source, d->copy.from, put_hint, d));
+    if (!r) return SDB_OK;
+    if (r->treatment == REPLACE_HINTS)
+        TRY(sdb__model_recompute_hints(source, d->copy.from, put_hint, d));
+    TRY(sdb__model_replace_unused_names(source, d->copy.from, put_hint, d));
     return sdb__flush_unlogged(d->copy.to, &d->copy.batch);
 }
 

@@ -43,8 +43,7 @@
 
 /* ---- the schema --------------------------------------------------------------------------- */
 
-/* The length of a keyspace's name, without the suffix of an access method's extra keyspace. */
-static size_t owner_length(const char *name)
+size_t sdb__keyspace_owner_length(const char *name)
 {
     const char *id = strrchr(name, '/'), *mark = id ? strchr(id, EXTRA_KEYSPACE_MARK) : NULL;
 
@@ -54,7 +53,8 @@ static size_t owner_length(const char *name)
 /* Is a keyspace in the schema? */
 static bool is_known(const struct schema *schema, int database, const char *name)
 {
-    const size_t length = MUTANT(extra_keyspace_swept) ? strlen(name) : owner_length(name);
+    const size_t length =
+        MUTANT(extra_keyspace_swept) ? strlen(name) : sdb__keyspace_owner_length(name);
 
     return sdb__schema_has_keyspace(schema, database, (sdb_slice){name, length});
 }
@@ -73,7 +73,7 @@ bool sdb__keyspace_is_orphan(const struct schema *schema, int database, const ch
 /* Extra keyspaces are created after their owner and dropped before it, so they need no count. */
 static bool is_owner(const char *name)
 {
-    return sdb__keyspace_has_rows(name) && !name[owner_length(name)];
+    return sdb__keyspace_has_rows(name) && !name[sdb__keyspace_owner_length(name)];
 }
 
 /* Has a database as many of them as the schema names? All of those are there. */

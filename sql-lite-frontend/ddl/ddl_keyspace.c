@@ -28,22 +28,31 @@ sdb_status sdb__ddl_named_keyspace(struct sdb_sql *sql, int database, const sdb_
     return sdb__keyspace_find_seen(txn, name) == *out ? SDB_OK : SDB_EXISTS;
 }
 
+void sdb__ddl_keyspace_name(const char *name, uint32_t id, unsigned serial,
+                            char out[SDB_KEYSPACE_NAME_MAX + 1])
+{
+    char stem[NAME_MOST + 1];
+    const bool is_cut = snprintf(stem, sizeof stem, "%s", name) > NAME_MOST;
+
+    for (char *at = stem; *at; at++) /* a keyspace name is whole UTF-8, without control bytes */
+        if (*at & 0x80 ? is_cut : *at < ' ' || *at == 0x7f) *at = '_';
+    (void)snprintf(out, SDB_KEYSPACE_NAME_MAX + 1, "sql/%s/%u%s%.0u", stem, id, serial ? "." : "",
+                   serial);
+}
+
 /* A keyspace for entry number `id`; its name says whose it is. */
 sdb_status sdb__ddl_keyspace(struct sdb_stmt *stmt, int database, const char *name, uint32_t id,
                              int engine, sdb_keyspace **out)
 {
     sdb_keyspace_options how = SDB_KEYSPACE_OPTIONS_INIT;
-    char full[SDB_KEYSPACE_NAME_MAX + 1], stem[NAME_MOST + 1];
-    const bool is_cut = snprintf(stem, sizeof stem, "%s", name) > NAME_MOST;
+    char full[SDB_KEYSPACE_NAME_MAX + 1];
     unsigned serial = 0;
     sdb_status status;
 
-    for (char *at = stem; *at; at++) /* a keyspace name is whole UTF-8, without control bytes */
-        if (*at & 0x80 ? is_cut : *at < ' ' || *at == 0x7f) *at = '_';
     how.engine = (sdb_engine)engine;
     how.compression = sdb__method_compression(stmt->sql, stmt->parse.statement->definition);
     do {
-        (void)snprintf(full, sizeof full, "sql/%s/%u%s%.0u", stem, id, serial ? "." : "", serial);
+        sdb__ddl_keyspace_name(name, id, serial, full);
         status = sdb__ddl_named_keyspace(stmt->sql, database, stmt->run.txns[database], full, &how,
                                          out);
         /* A name may be created and dropped thousands of times in one transaction. */

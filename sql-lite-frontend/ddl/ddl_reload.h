@@ -14,6 +14,9 @@ SDB_MUST_USE sdb_status sdb__ddl_write_entry(struct sdb_stmt *stmt, int database
  */
 SDB_MUST_USE sdb_status sdb__ddl_reload(struct sdb_stmt *stmt);
 
+/* Writes "sql/NAME/ID", with ".SERIAL" after it unless that is 0. */
+void sdb__ddl_keyspace_name(const char *name, uint32_t id, unsigned serial,
+                            char out[SDB_KEYSPACE_NAME_MAX + 1]);
 /* Creates the keyspace of entry `id`. It is dropped again unless an entry that names it commits. */
 SDB_MUST_USE sdb_status sdb__ddl_keyspace(struct sdb_stmt *stmt, int database, const char *name,
                                           uint32_t id, int engine, sdb_keyspace **out);

@@ -11,18 +11,18 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
-#include "engine/value/record.h"
 #include "index/kv/core/above.h"
 #include "index/kv/db/content_features.h"
 #include "index/kv/extras/keyspace_copy.h"
+#include "index/model/model_deleted.h"
+#include "sql-lite-frontend/api/current_names.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/kinds/kind_walk.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
-
-enum { ENTRY_KEYSPACE_FIELD = 3, ENTRY_FIELDS_MAX = 16 }; /* docs/format/sql.md */
 
 struct tables_copy {
     struct kind_walk source;
@@ -110,23 +110,17 @@ static sdb_status fail_keyspace_name(const char *name)
     return FAIL(SDB_CORRUPT, "the schema names the invalid keyspace \"%s\"; run sdb check", name);
 }
 
-/* Keeps the name "sql/NAME/ID" if it is free, and otherwise adds a serial number. */
-static sdb_status create_owner(const struct tables_copy *c, sdb_keyspace *source,
+/* The keyspace is named after the object's current name, with a serial number if that is taken. */
+static sdb_status create_owner(const struct tables_copy *c, const struct made *made,
                                sdb_keyspace **out_target)
 {
-    const char *old = sdb_keyspace_name(source), *id = strrchr(old, '/');
     char name[SDB_KEYSPACE_NAME_MAX + 1];
     sdb_status status = SDB_EXISTS;
 
-    if (strncmp(old, "sql/", 4) != 0 || id < old + 4) return fail_keyspace_name(old);
-    const int stem = (int)(id - old) + (int)strcspn(id, ".");
-
     for (unsigned serial = 0; status == SDB_EXISTS; serial++) {
         if (serial == 3) serial += sdb__keyspaces_mark(c->db);
-        if (snprintf(name, sizeof name, "%.*s%s%.0u", stem, old, serial ? "." : "", serial) >=
-            (int)sizeof name)
-            return fail_keyspace_name(old);
-        status = create_like(c, source, name, out_target);
+        sdb__ddl_keyspace_name(made->entry.name, made->entry.id, serial, name);
+        status = create_like(c, made->keyspace, name, out_target);
     }
     return status;
 }
@@ -170,27 +164,34 @@ static sdb_status copy_extra_keyspaces(struct tables_copy *c, const char *owner,
     return SDB_OK;
 }
 
-/* ---- the schema --------------------------------------------------------------------------- */
+struct name_target {
+    sdb_txn *txn;
+    sdb_keyspace *keyspace;
+};
 
-/* Writes a schema record with another keyspace, and with all its other fields as they are. */
-static sdb_status rename_in_record(sdb_slice record, const char *keyspace,
-                                   const sdb_allocator *allocator, struct buffer *out)
+static sdb_status put_replaced_name(void *context, sdb_keyspace *source, sdb_slice key,
+                                    sdb_slice value)
 {
-    const struct value missing[ENTRY_FIELDS_MAX] = {{.type = VALUE_NULL}};
-    struct value fields[ENTRY_FIELDS_MAX], *at[ENTRY_FIELDS_MAX];
-    uint16_t wanted[ENTRY_FIELDS_MAX];
-    unsigned count = ENTRY_FIELDS_MAX;
+    const struct name_target *target = context;
 
-    for (unsigned i = 0; i < count; i++) {
-        wanted[i] = (uint16_t)i;
-        at[i] = &fields[i];
-    }
-    if (!sdb__record_get(record.data, record.size, wanted, count, missing, at))
-        return FAIL(SDB_CORRUPT, "a schema entry is corrupt; run sdb check");
-    fields[ENTRY_KEYSPACE_FIELD] = value_text(keyspace, strlen(keyspace));
-    while (count > ENTRY_KEYSPACE_FIELD + 2 && fields[count - 1].type == VALUE_NULL) count--;
-    return sdb__record_put(allocator, out, fields, count);
+    (void)source;
+    return sdb_put(target->txn, target->keyspace, key, value);
 }
+
+/* The erasure that follows the copy removes the replaced entries. */
+static sdb_status replace_unused_names(const struct tables_copy *c, const struct made *made,
+                                       sdb_keyspace *target)
+{
+    const struct method_spec *spec = made->table ? made->table->spec : NULL;
+    const struct method *method = spec ? sdb__method_of(c->source.scope.sql, spec, false) : NULL;
+
+    if (!method || !method->open_models) return SDB_OK;
+    TRY(method->open_models(made->keyspace));
+    return sdb__model_replace_unused_names(made->keyspace, c->keyspaces.from, put_replaced_name,
+                                           &(struct name_target){c->keyspaces.to, target});
+}
+
+/* ---- the schema --------------------------------------------------------------------------- */
 
 static sdb_status copy_schema_entry(struct tables_copy *c, const struct made *made,
                                     sdb_keyspace *from_schema, sdb_keyspace *to_schema)
@@ -203,13 +204,14 @@ static sdb_status copy_schema_entry(struct tables_copy *c, const struct made *ma
     sdb_status status;
 
     if (made->keyspace) {
-        TRY(create_owner(c, made->keyspace, &target));
+        TRY(create_owner(c, made, &target));
         TRY(sdb__keyspace_copy(&c->keyspaces, made->keyspace, target));
+        TRY(replace_unused_names(c, made, target));
         TRY(copy_extra_keyspaces(c, made->entry.keyspace, sdb_keyspace_name(target)));
     }
     TRY(sdb_get(c->keyspaces.from, from_schema, key, &record));
     if (!target) return sdb_put(c->keyspaces.to, to_schema, key, record);
-    status = rename_in_record(record, sdb_keyspace_name(target), c->to->allocator, &renamed);
+    status = sdb__schema_record_move(record, sdb_keyspace_name(target), c->to->allocator, &renamed);
     if (status == SDB_OK)
         status = sdb_put(c->keyspaces.to, to_schema, key, (sdb_slice){renamed.data, renamed.size});
     sdb__buffer_done(c->to->allocator, &renamed);

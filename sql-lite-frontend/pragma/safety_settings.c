@@ -51,6 +51,7 @@ sdb_status sdb__refuse_key_pragma(const struct statement *pragma)
         if (sdb__name_compare(pragma->name, names[i]) == 0)
             return FAIL(SDB_INVALID, "PRAGMA %s cannot be used here: give the key when the "
                         "database is opened, with --key-file or the drop-in library's PRAGMA key, "
-                        "and change it with 'sdb encrypt' or 'sdb rekey'", pragma->name);
+                        "and change it with 'sdb encrypt' or 'sdb rekey --data-key'",
+                        pragma->name);
     return SDB_OK;
 }

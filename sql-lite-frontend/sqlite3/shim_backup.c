@@ -22,6 +22,7 @@
 #include <sdb/kinds.h>
 
 #include "engine/pager/mapped_read.h"
+#include "index/kv/extras/db_access.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
@@ -485,6 +486,38 @@ static int copy_snapshot(sqlite3_backup *b)
     return code;
 }
 
+static bool is_schema_encrypted(sqlite3 *db, const char *schema)
+{
+    shim_lock(db);
+    const struct database *database = shim_database_named(db, schema);
+    const bool is_encrypted = database && sdb_is_encrypted(database->db);
+
+    shim_unlock(db);
+    return is_encrypted;
+}
+
+static int refuse_decryption(sqlite3 *to, const char *to_schema, sqlite3 *from, const char *schema)
+{
+    if (!is_schema_encrypted(from, schema) || is_schema_encrypted(to, to_schema)) return SQLITE_OK;
+    return shim_fail(to, SQLITE_ERROR, "the database is encrypted, but its backup would be plain "
+                     "text: open the destination with a key, or decrypt with ATTACH ... KEY '' "
+                     "and sqlcipher_export");
+}
+
+/* Runs before anything is written. Either database may have been replaced since the call began. */
+static int protect_destination(const sqlite3_backup *b)
+{
+    const char *source = sqlite3_db_filename(b->from, b->schema);
+    const int code =
+        b->is_export ? SQLITE_OK : refuse_decryption(b->to, b->to_schema, b->from, b->schema);
+    struct stat facts;
+
+    if (code != SQLITE_OK || !source || !*source) return code;
+    /* A source that was deleted, or that only a program's VFS can read, counts as private. */
+    if (stat(source, &facts) != 0) facts = (struct stat){.st_mode = S_IRUSR | S_IWUSR};
+    return shim_note(b->to, sdb__db_narrow_access(b->writer->database->db, &facts));
+}
+
 /* The first page. On success the writer's transaction stays open. */
 static int copy_all(sqlite3_backup *b)
 {
@@ -502,7 +535,8 @@ static int copy_all(sqlite3_backup *b)
     if (code == SQLITE_OK) {
         shim_lock(b->from);
         shim_lock(b->to);
-        code = copy_snapshot(b);
+        code = protect_destination(b);
+        if (code == SQLITE_OK) code = copy_snapshot(b);
         shim_unlock(b->to);
         shim_unlock(b->from);
     }
@@ -537,16 +571,6 @@ static void free_backup(sqlite3_backup *b)
     free(b);
 }
 
-static bool is_schema_encrypted(sqlite3 *db, const char *schema)
-{
-    shim_lock(db);
-    const struct database *database = shim_database_named(db, schema);
-    const bool is_encrypted = database && sdb_is_encrypted(database->db);
-
-    shim_unlock(db);
-    return is_encrypted;
-}
-
 sqlite3_backup *sqlite3_backup_init(sqlite3 *to, const char *to_schema, sqlite3 *from,
                                     const char *from_schema)
 {
@@ -575,8 +599,7 @@ sqlite3_backup *sqlite3_backup_init(sqlite3 *to, const char *to_schema, sqlite3 
         (void)shim_fail(to, SQLITE_ERROR, "destination database is in use");
         return NULL;
     }
-    if (is_schema_encrypted(from, from_schema) && !is_schema_encrypted(to, to_schema))
-        sqlite3_log(SQLITE_WARNING, "the database is encrypted, but this backup is plain text");
+    if (refuse_decryption(to, to_schema, from, from_schema) != SQLITE_OK) return NULL;
     b = shim_new(sizeof *b);
     if (b) *b = (sqlite3_backup){.to = to, .from = from, .left = 2,
                                  .schema = sqlite3_mprintf("%s", from_schema),

@@ -18,6 +18,7 @@
 
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "engine/platform/os.h"
+#include "index/kv/core/above.h"
 
 const char *shim_temporary_folder(void)
 {
@@ -84,7 +85,7 @@ static unsigned char *serialize_committed(sqlite3 *db, const char *schema, sdb_d
 static unsigned char *serialize_rows(sqlite3 *db, const char *schema, const sdb_db *handle,
                                      sqlite3_int64 *out_size)
 {
-    const struct place place = {.memory = true, .key = sdb_is_encrypted(handle) ? db->key : NULL};
+    const struct place place = {.memory = true, .key = sdb__db_options(handle)->encryption_key};
     sqlite3_backup *backup = NULL;
     unsigned char *data = NULL;
     sqlite3 *copy;

@@ -9,6 +9,7 @@
  */
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 
+#include <sdb/backup.h>
 #include <sdb/convert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -85,13 +86,19 @@ sdb_status shim_rekey_file(const char *path, const sdb_encryption_key *from,
     return sdb_rekey(path, &options, to, flags, NULL, NULL);
 }
 
-static bool is_new_and_plain(const sqlite3 *db)
+static bool has_no_commit(sdb_db *handle)
 {
     sdb_stats stats = {.size = sizeof stats};
+
+    return sdb_stat(handle, &stats) == SDB_OK && stats.commit_sequence == 0;
+}
+
+static bool is_new_and_plain(const sqlite3 *db)
+{
     const struct database *d = db->database;
 
     return !d->is_placeholder && !d->readonly && !db->readonly && !sdb_is_encrypted(d->db) &&
-           sdb_stat(d->db, &stats) == SDB_OK && stats.commit_sequence == 0;
+           has_no_commit(d->db);
 }
 
 static bool is_in_memory(const sqlite3 *db)
@@ -99,19 +106,17 @@ static bool is_in_memory(const sqlite3 *db)
     return !db->database->is_placeholder && strcmp(sdb_path(db->database->db), ":memory:") == 0;
 }
 
-/*
- * A new, private database in memory is encrypted, so that its copies are. For a plain one that is
- * in use, the key applies only to what is attached or deserialized later.
- */
+/* A new database in memory is encrypted, so that its copies are. */
 static int use_key_in_memory(sqlite3 *db, const sdb_encryption_key *key)
 {
-    if (sdb_is_encrypted(db->database->db))
-        return shim_note(db, sdb_encryption_key_check(db->database->db, key));
-    if (!db->database->name && is_new_and_plain(db))
-        return shim_reopen(db, &(struct place){.memory = true, .key = key});
-    shim_warn(db, "the database in memory is shared or in use, so its copies stay plain text; give "
-                  "the key in its URI");
-    return SQLITE_OK;
+    const struct database *d = db->database;
+
+    if (sdb_is_encrypted(d->db)) return shim_note(db, sdb_encryption_key_check(d->db, key));
+    if (!has_no_commit(d->db) || (d->name && d->uses > 1))
+        return shim_fail(db, SQLITE_ERROR, "the database in memory is already in use, and cannot "
+                         "be encrypted; give the key first, on its first connection");
+    return d->name ? shim_encrypt_shared_memory(db, key)
+                   : shim_reopen(db, &(struct place){.memory = true, .key = key});
 }
 
 /* Takes `key` over. */
@@ -133,7 +138,18 @@ static int use_key(sqlite3 *db, sdb_encryption_key *key)
     return code == SQLITE_NOTADB ? note_lock(db) : code;
 }
 
-/* Takes `key` over. */
+/* A rewritten file is a new database, so its earlier backups could not be rolled forward. */
+static int refuse_archived(sqlite3 *db)
+{
+    sdb_log_archive_info archive = {.size = sizeof archive};
+    const int code = shim_note(db, sdb_log_archive_stat(db->database->db, &archive));
+
+    if (code != SQLITE_OK || !archive.location[0]) return code;
+    return shim_fail(db, SQLITE_ERROR, "a new data key would end the database's log archive; run "
+                                       "'sdb rekey --data-key', and then make a new backup");
+}
+
+/* Takes `key` over. The data key is replaced too, or the old key and any copy would reveal it. */
 static int replace_key(sqlite3 *db, sdb_encryption_key *key)
 {
     char message[sizeof db->message];
@@ -147,13 +163,13 @@ static int replace_key(sqlite3 *db, sdb_encryption_key *key)
         code = shim_fail(db, SQLITE_ERROR, "the database is not encrypted; run 'sdb encrypt'");
     else if (db->readonly)
         code = shim_fail(db, SQLITE_READONLY, sqlite3_errstr(SQLITE_READONLY));
-    else
+    else if ((code = refuse_archived(db)) == SQLITE_OK)
         code = shim_use_placeholder(db);
     if (code != SQLITE_OK) {
         sdb_encryption_key_free(key);
         return code;
     }
-    code = shim_note(db, shim_rekey_file(db->filename, db->key, key, 0));
+    code = shim_note(db, shim_rekey_file(db->filename, db->key, key, SDB_REKEY_DATA_KEY));
     memcpy(message, db->message, sizeof message);
     sdb_encryption_key_free(code == SQLITE_OK ? db->key : key);
     if (code == SQLITE_OK) db->key = key;

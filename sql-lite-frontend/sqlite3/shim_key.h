@@ -47,8 +47,10 @@ int shim_open_attached(sqlite3 *db, struct place *place, struct database **out);
 /* Copies one database of a connection into another, which must be empty (shim_backup.c). */
 int shim_export(sqlite3 *db, const char *target, const char *source);
 
-/* These two are in shim_open.c. The second replaces the main database. */
+/* These three are in shim_open.c. The second replaces the main database. */
 int shim_find_database(sqlite3 *db, const struct place *place, struct database **out);
 int shim_reopen(sqlite3 *db, const struct place *place);
+/* Replaces a named, empty database in memory that has no other connection by an encrypted one. */
+int shim_encrypt_shared_memory(sqlite3 *db, const sdb_encryption_key *key);
 
 #endif

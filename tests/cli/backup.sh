@@ -123,7 +123,33 @@ run "$sdb" -readonly -file-access logged.sdb "VACUUM INTO 'a-clean.sdb'"
 is "$status:$err" 0: "a read-only source needs no merge while nothing is deleted"
 "$sdb" logged.sdb "DELETE FROM f WHERE v = 'kept'"
 run "$sdb" -readonly -file-access logged.sdb "VACUUM INTO 'a-warned.sdb'"
-like "$status:$err" "0:*the copy may have deleted rows*read-only*" "and otherwise gets a warning"
+like "$status:$(grep -c kept a-warned.sdb):$err" "0:0:*the copy is a new database*read-only*" \
+    "and otherwise its copy is merged, and leaves the archive"
 run "$sdb" -readonly -file-access a-warned.sdb "VACUUM INTO 'a-public.sdb'"
 is "$status:$err:$(grep -c kept a-public.sdb)" 0::0 "a copy has no archive of its own to keep"
+"$sdb" logged.sdb "ALTER TABLE f RENAME TO g"
+run "$sdb" backup logged.sdb a-renamed.sdb --clean
+like "$status:$err" "1:*could not be rolled forward*old name of g*VACUUM INTO*" \
+    "a clean backup is refused if its archive needs an old name"
+
+# ---- old names ----------------------------------------------------------------------------------
+"$sdb" n.sdb "CREATE TABLE hush_a(hush_b UNIQUE, c, hush_d); CREATE INDEX hush_e ON hush_a(c);
+    INSERT INTO hush_a VALUES (1, zeroblob(9000), 2); CREATE VIEW hush_f AS SELECT 1;
+    CREATE TABLE hush_g(a); CREATE VIRTUAL TABLE hush_h USING fts5(v);
+    INSERT INTO hush_h VALUES ('word'); DROP INDEX hush_e; DROP VIEW hush_f; DROP TABLE hush_g;
+    ALTER TABLE hush_a RENAME hush_b TO b; ALTER TABLE hush_a DROP hush_d;
+    ALTER TABLE hush_a RENAME TO a; ALTER TABLE hush_h RENAME TO h;
+    CREATE VIRTUAL TABLE g USING graph;
+    INSERT INTO g(id, labels) VALUES (1, '[\"Kept\"]'), (2, '[\"hush_i\"]');
+    DELETE FROM g WHERE id = 2"
+"$sdb" n.sdb "VACUUM INTO 'n-vacuum.sdb'"
+"$sdb" backup n.sdb n-clean.sdb --clean >/dev/null
+"$sdb" export n.sdb n.dump >/dev/null
+"$sdb" import n-loaded.sdb n.dump >/dev/null
+for copy in n-vacuum.sdb n-clean.sdb n-loaded.sdb; do
+    is "$(grep -c hush "$copy"):$("$sdb" "$copy" "SELECT length(c), v FROM a, h('word') WHERE b = 1;
+        SELECT labels ->> 0 FROM g; PRAGMA integrity_check" | xargs)" "0:9000|word Kept ok" \
+        "$copy has the rows, and no old name"
+done
+is "$(grep -c hush n.dump)" 0 "nor has the binary dump one"
 done_testing

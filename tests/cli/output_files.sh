@@ -21,6 +21,9 @@ modes()
     for ending in $all; do "$sdb" export t.sdb "$1/all.$ending"; done
     "$sdb" t.sdb ".once $1/dump.sql" .dump ".output $1/rows" "SELECT 1" ".backup $1/backup.sdb"
     "$sdb" restore "$1/backup.sdb" "$1/restored.sdb"
+    "$sdb" t.sdb "VACUUM INTO '$1/vacuumed.sdb'"
+    for ending in $all; do "$sdb" import "$1/from-$ending.sdb" "$1/all.$ending"; done
+    [ "$all" = dump ] || "$sdb" backup "$1/all.sqlite" "$1/converted.sdb"
     stat -c %a "$1"/* | sort -u >modes
 }
 for mode in 644 640 600; do
@@ -29,6 +32,14 @@ for mode in 644 640 600; do
 done
 run "$sdb" t.sdb ".once 644/dump.sql" .dump "export k 644/k.csv --force"
 is "$(stat -c %a 644/dump.sql 644/k.csv | sort -u)" 600 "a public file is narrowed when replaced"
+run "$sdb" t.sdb ".once 644/rows" "SELECT 1" ".save 644/vacuumed.sdb"
+"$sdb" restore 600/backup.sdb 644/restored.sdb --force >/dev/null
+"$sdb" backup t.sdb 644/backup.sdb --incremental >/dev/null
+for file in rows vacuumed.sdb restored.sdb backup.sdb; do
+    is "$(stat -c %a "644/$file")" 600 "and so is $file"
+done
+run "$sdb" import 644/from-dump.sdb more 600/k.csv
+is "$status:$(stat -c %a 644/from-dump.sdb)" 0:644 "an import keeps the mode of a database in use"
 if chgrp 54321 t.sdb 2>/dev/null; then
     chmod 640 t.sdb
     run "$sdb" export t.sdb group.dump

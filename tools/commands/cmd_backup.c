@@ -66,8 +66,7 @@ static int write_backup(struct tool *tool, sdb_db *db, const char *target, bool 
     status = (is_clean ? sdb_backup_clean : sdb_backup)(db, target, progress_report, &progress);
     seconds = progress_end(&progress);
     if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; no backup was created");
-    if (status == SDB_END) tool_note("sdb: warning: %s", sdb_errmsg());
-    else if (status != SDB_OK) return tool_fail_status(tool, status);
+    if (status != SDB_OK) return tool_fail_status(tool, status);
     if (stat(target, &facts) != 0) facts.st_size = (off_t)used_bytes(db);
     backup_report(target, (uint64_t)facts.st_size, seconds, json);
     return kinds_report_omitted(tool, db, SDB_COPY_BACKUP);
@@ -305,9 +304,11 @@ static int copy_backup(const struct restore *job)
         goto out;
     }
     to = open(job->part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (to >= 0) tool_keep_access(to, access(job->file, F_OK) == 0 ? job->file : job->backup);
     done = to < 0 ? fail_errno(job, job->part, "cannot be created")
-                  : copy_bytes(job, from, to, (uint64_t)facts.st_size);
+                  : tool_keep_access(job->tool, to,
+                                     access(job->file, F_OK) == 0 ? job->file : job->backup,
+                                     &facts);
+    if (!done) done = copy_bytes(job, from, to, (uint64_t)facts.st_size);
     if (to >= 0 && close(to) != 0 && !done) done = fail_errno(job, job->part, "cannot be written");
 out:
     if (from >= 0) (void)close(from);

@@ -118,6 +118,9 @@ int cmd_rekey(struct tool *tool, const struct args *args)
         done = change_key(tool, args, (struct key_change){tool->options.encryption_key, key, flags,
                                                           "rewriting", "changed the key of",
                                                           has_archive && flags});
+    if (!done && !flags && !args_has(args, OPTION_JSON))
+        (void)puts("its data key is unchanged; if the old key has leaked, run 'sdb rekey "
+                   "--data-key'");
     sdb_encryption_key_free(key);
     return done;
 }

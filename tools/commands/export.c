@@ -14,9 +14,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "index/kv/core/above.h"
 #include "index/kv/core/missing_objects.h"
 #include "index/kv/db/content_features.h"
 #include "sql-lite-frontend/api/clean_dump.h"
+#include "sql-lite-frontend/api/current_names.h"
 #include "tools/formats/columns.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
@@ -48,6 +50,7 @@ struct export
     struct text_dump_writer text;
     struct bytebuf *text_out; /* NULL while a text dump is only checked */
     struct clean_dump *clean;
+    struct current_names current; /* of a dump of all keyspaces */
     sdb_keyspace *keyspace; /* that is walked, */
     sdb_txn *reader;        /* and in which transaction */
     struct bytebuf out; /* text on its way to the file */
@@ -315,10 +318,33 @@ static int list_keyspaces(struct export *job)
     }
 }
 
+/* Like list_keyspaces, but without those that dropped tables have left behind. */
+static int list_current_keyspaces(struct export *job)
+{
+    const sdb_status status =
+        sdb__current_names_read(&job->current, sdb__db_allocator(job->db), job->txn);
+    const int done = status == SDB_OK ? list_keyspaces(job) : tool_fail_status(job->tool, status);
+    char name[SDB_KEYSPACE_NAME_MAX + 1];
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < job->name_count; i++)
+        if (sdb__current_names_keyspace(&job->current, job->names[i], name))
+            memmove(job->names[kept++], job->names[i], sizeof *job->names);
+    job->name_count = kept;
+    return done;
+}
+
+static int add_schema_entry(struct export *job, sdb_slice key, sdb_slice value)
+{
+    const sdb_status status = sdb__current_names_record(&job->current, key, &value);
+
+    return status == SDB_OK ? add_entry(job, key, value) : tool_fail_status(job->tool, status);
+}
+
 /* All keyspaces, in a dump. */
 static int export_all(struct export *job)
 {
-    int done = list_keyspaces(job);
+    int done = list_current_keyspaces(job);
     char(*names)[SDB_KEYSPACE_NAME_MAX + 1] = job->names;
     const uint32_t count = job->name_count;
 
@@ -327,12 +353,16 @@ static int export_all(struct export *job)
     for (uint32_t i = 0; i < count && !done; i++) done = note_settings(job, names[i]);
     dump_begin(&job->dump, &job->out, count, job->may_expire, job->has_settings, job->features);
     for (uint32_t i = 0; i < count && !done; i++) {
+        const bool is_schema = strcmp(names[i], "sql/schema") == 0;
+        char name[SDB_KEYSPACE_NAME_MAX + 1];
         sdb_keyspace *keyspace;
 
+        (void)sdb__current_names_keyspace(&job->current, names[i], name);
         done = data_keyspace(job->tool, job->db, names[i], &keyspace);
-        if (!done) done = begin_keyspace(job, keyspace, names[i]);
-        if (!done) done = walk(job, keyspace, true, add_entry);
+        if (!done) done = begin_keyspace(job, keyspace, name);
+        if (!done) done = walk(job, keyspace, true, is_schema ? add_schema_entry : add_entry);
     }
+    sdb__current_names_done(&job->current);
     free(names);
     dump_end(&job->dump, &job->out);
     return done ? done : target_flush(&job->to, &job->out);
@@ -512,6 +542,7 @@ static int is_interrupted(void *context, uint64_t done, uint64_t total)
 /* The stored entries of some tables and indexes have deleted rows until they are merged. */
 static int leave_out_deleted(struct export *job, const char *keyspace)
 {
+    if (!keyspace && rows_format_is_text_dump(job->format)) return STATUS_DONE; /* no tables */
     const sdb_status status =
         sdb__clean_dump_open(job->db, job->txn, keyspace, is_interrupted, NULL, &job->clean);
 

@@ -45,6 +45,7 @@ static int run_transfer(struct tool *tool, const struct args *args, bool is_impo
 
 int cmd_import_any(struct tool *tool, const struct args *args)
 {
+    tool->copied_from = args->operand[args->count - 1].text;
     return run_transfer(tool, args, true);
 }
 

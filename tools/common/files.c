@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <sdb/s3.h>
 
+#include "engine/io/copy_access.h"
 #include "engine/io/descriptor.h"
 #include "engine/platform/os.h"
 #include "index/kv/core/replace_lock.h"
@@ -28,21 +29,20 @@ bool tool_is_database(const struct tool *tool, const char *path)
            database.st_ino == file.st_ino && database.st_dev == file.st_dev;
 }
 
-/* The permissions that a copy may have. In another group, only what everyone has is safe. */
-static mode_t allowed_mode(const struct stat *database, bool same_group)
+/* A server's database counts as private, because only the holder of a token can read it. */
+static bool stat_source(const struct tool *tool, struct stat *out)
 {
-    mode_t everyone = database->st_mode & (database->st_mode >> 3) & S_IRWXO;
-
-    return S_IRWXU | (same_group ? database->st_mode & (S_IRWXG | S_IRWXO)
-                                 : (mode_t)(everyone << 3 | everyone));
+    if (!tool->path || !tool_is_url(tool->path)) return stat_database(tool, out);
+    *out = (struct stat){.st_mode = S_IRUSR | S_IWUSR};
+    return true;
 }
 
 /* Creates a file that must not exist yet. */
 static int create_copy(const struct tool *tool, const char *path, int access)
 {
     struct stat database, file;
-    bool inherits = stat_database(tool, &database);
-    mode_t mode = inherits ? 0666 & allowed_mode(&database, false) : 0666;
+    bool inherits = stat_source(tool, &database);
+    mode_t mode = inherits ? 0666 & sdb__access_allowed(&database, false) : 0666;
     int fd = open(path, access | O_CREAT | O_EXCL | O_CLOEXEC, mode);
 
     /* A database that is shared with its group alone gets a copy that the same group can read. */
@@ -55,12 +55,18 @@ static int create_copy(const struct tool *tool, const char *path, int access)
 int tool_create_file(const struct tool *tool, const char *path)
 {
     struct stat database;
+    const bool inherits = stat_source(tool, &database);
     int fd = create_copy(tool, path, O_WRONLY);
 
     if (fd >= 0 || errno != EEXIST) return fd;
+    if (inherits && sdb__access_narrow(-1, path, &database) != SDB_OK) {
+        tool_note("sdb: %s", sdb_errmsg());
+        errno = EPERM;
+        return -1;
+    }
     /* O_CREAT is for a dangling symbolic link. */
     return open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC,
-                stat_database(tool, &database) ? 0666 & allowed_mode(&database, false) : 0666);
+                inherits ? 0666 & sdb__access_allowed(&database, false) : 0666);
 }
 
 /* Sets the permissions of `fd` to those in `mode` that the database allows. */
@@ -69,12 +75,12 @@ static void set_allowed_mode(const struct tool *tool, int fd, mode_t mode)
     struct stat database, file;
 
     if (fstat(fd, &file) != 0) return;
-    if (stat_database(tool, &database))
-        mode &= allowed_mode(&database, file.st_gid == database.st_gid);
+    if (stat_source(tool, &database))
+        mode &= sdb__access_allowed(&database, file.st_gid == database.st_gid);
     if ((file.st_mode & 0777) != (mode & 0777)) (void)fchmod(fd, mode & 0777);
 }
 
-void tool_restrict_access(const struct tool *tool, int fd)
+static void restrict_access(const struct tool *tool, int fd)
 {
     struct stat file;
 
@@ -85,15 +91,21 @@ void tool_restrict_access(const struct tool *tool, int fd)
 static mode_t take_owner(int fd, const struct stat *model)
 {
     if (fchown(fd, model->st_uid, model->st_gid) == 0) return model->st_mode & 0777;
-    return model->st_mode & allowed_mode(model, fchown(fd, (uid_t)-1, model->st_gid) == 0);
+    return model->st_mode & sdb__access_allowed(model, fchown(fd, (uid_t)-1, model->st_gid) == 0);
 }
 
-void tool_keep_access(int fd, const char *path)
+int tool_keep_access(const struct tool *tool, int fd, const char *path, const struct stat *source)
 {
     struct stat model;
 
-    if (sdb__os_copy_access_list(AT_FDCWD, path, fd)) return;
-    if (stat(path, &model) == 0) (void)fchmod(fd, take_owner(fd, &model) | S_IRUSR | S_IWUSR);
+    if (!sdb__os_copy_access_list(AT_FDCWD, path, fd) && stat(path, &model) == 0) {
+        const mode_t mode = take_owner(fd, &model) | S_IRUSR | S_IWUSR;
+
+        (void)fchmod(fd, mode & ~sdb__access_denied(source, model.st_gid == source->st_gid));
+    }
+    const sdb_status status = sdb__access_narrow(fd, path, source);
+
+    return status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
 }
 
 int tool_fail_exists(const struct tool *tool, const char *target)
@@ -133,7 +145,7 @@ int tool_begin_file(const struct tool *tool, const char *target, bool force, cha
         free(part);
         return -1;
     }
-    if (replaces && sdb__os_copy_access_list(AT_FDCWD, target, fd)) tool_restrict_access(tool, fd);
+    if (replaces && sdb__os_copy_access_list(AT_FDCWD, target, fd)) restrict_access(tool, fd);
     else if (replaces) set_allowed_mode(tool, fd, take_owner(fd, &old));
     *out_part = part;
     return fd;

@@ -6,18 +6,18 @@
 #ifndef SDB_TOOLS_FILES_H
 #define SDB_TOOLS_FILES_H
 
+#include <sys/stat.h>
+
 #include "tools/common/tool.h"
 
 /* Whether `path` is the open database, under any name. */
 bool tool_is_database(const struct tool *tool, const char *path);
 
 /*
- * Opens `path` for writing and truncates it. A new file gets no permission that the database
- * lacks; an existing one keeps its permissions. Returns a descriptor, or -1 with errno set.
+ * Opens `path` for writing and truncates it. Users who cannot read the database lose their access
+ * to an existing file. Returns a descriptor, or -1 with errno set.
  */
 int tool_create_file(const struct tool *tool, const char *path);
-/* Removes from an open regular file the group and other permissions that the database lacks. */
-void tool_restrict_access(const struct tool *tool, int fd);
 
 /*
  * Creates a temporary file beside `target`, to be renamed by tool_end_file. An existing target
@@ -35,7 +35,10 @@ int tool_end_file(const struct tool *tool, char *part, const char *target, bool 
 int tool_rename_new(const char *from, const char *to);
 /* Reports that replacing `target` needs --force, and returns the exit status. */
 int tool_fail_exists(const struct tool *tool, const char *target);
-/* Gives a new file the owner and permissions of `path`, if that exists. */
-void tool_keep_access(int fd, const char *path);
+/*
+ * Gives a new file the owner and permissions of `path`, except for users who cannot read `source`.
+ * Returns the exit status.
+ */
+int tool_keep_access(const struct tool *tool, int fd, const char *path, const struct stat *source);
 
 #endif

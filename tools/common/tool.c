@@ -27,7 +27,10 @@
 #include <sdb/encryption.h>
 #include <sdb/share.h>
 
+#include "engine/base/status.h"
+#include "engine/io/copy_access.h"
 #include "engine/text/spelling.h"
+#include "index/kv/extras/db_access.h"
 #include "tools/common/escape.h"
 #include "tools/common/progress.h"
 
@@ -255,6 +258,26 @@ static void warn_if_unarchived(struct tool *tool, sdb_db *db, bool defers)
     }
 }
 
+/* A database that gets its first data from tool->copied_from is as private as that file. */
+static sdb_status open_for_copy(const struct tool *tool, const char *path,
+                                const sdb_options *options, sdb_db **out_db)
+{
+    struct stat source;
+
+    if (!tool->copied_from || stat(tool->copied_from, &source) != 0 || !S_ISREG(source.st_mode))
+        return open_or_encrypt(tool, path, options, out_db);
+    const mode_t mask = umask(S_IRWXG | S_IRWXO);
+
+    (void)umask(mask | sdb__access_denied(&source, true));
+    sdb_status status = open_or_encrypt(tool, path, options, out_db);
+
+    (void)umask(mask);
+    if (status != SDB_OK || sdb_is_readonly(*out_db) || last_commit_of(*out_db)) return status;
+    status = sdb__db_narrow_access(*out_db, &source);
+    if (status != SDB_OK) ASIDE(sdb_close(*out_db));
+    return status;
+}
+
 int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_db **out_db)
 {
     sdb_options options = tool->options;
@@ -275,7 +298,7 @@ int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_
         options.flags |=
             SDB_OPEN_SHARED | SDB_OPEN_TAKE_TURNS | (access == TOOL_SHELL ? SDB_OPEN_LAZY : 0);
     if (access == TOOL_READ || access == TOOL_WRITE || told) options.flags |= SDB_OPEN_MUST_EXIST;
-    status = open_or_encrypt(tool, path, &options, &db);
+    status = open_for_copy(tool, path, &options, &db);
     (void)progress_end(&progress);
     if ((status == SDB_BUSY || status == SDB_CORRUPT) && tool->tolerates_busy) {
         *out_db = NULL;

@@ -34,6 +34,7 @@ struct tool {
     tool_open_fn *open_archived; /* opens the database in that case */
     uint64_t statement_ms; /* that one of SQL may take in the shell; 0: any time */
     const char *snapshot; /* the one to read; NULL: the database as it is */
+    const char *copied_from; /* the file that fills the database if it is empty; NULL: none */
     bool force_sql;       /* the shell was started with --force: sql/ keyspaces may change */
     bool distrusts_schema; /* the shell's next connection starts with trusted_schema off */
     bool allows_files;    /* the shell was started with --file-access */

@@ -652,8 +652,6 @@ int shell_dump_run(struct shell *shell, const struct args *args)
     const sdb_status status = begins ? sdb_sql_exec(shell->sql, "BEGIN", NULL, NULL) : SDB_OK;
 
     if (done || status != SDB_OK) return done ? done : tool_fail_status(shell->tool, status);
-    if (shell->output.redirected && !shell->output.pipe)
-        tool_restrict_access(shell->tool, shell->output.fd);
     shell->met_damage = false;
     if (!shell->output.redirected) keys_note_plain_export(shell->tool); /* .output says it too */
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");

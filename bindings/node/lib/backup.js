@@ -42,10 +42,10 @@ async function copyTo(clone, target) {
   const scratch = await fs.mkdtemp(`${target}-backup-`), copy = path.join(scratch, 'copy');
   try {
     await clone.callAsync(Op.backup, [copy]);
-    const { size } = await fs.stat(copy), old = await fs.stat(target).catch(() => null);
+    const { size, mode } = await fs.stat(copy), old = await fs.stat(target).catch(() => null);
     if (old) {
       await clone.callAsync(Op.checkReplaceable, [target]);
-      await fs.chmod(copy, old.mode);
+      await fs.chmod(copy, old.mode & mode); // the copy has the source's permissions
     }
     await fs.rename(copy, target);
     await syncFolder(path.dirname(target));

@@ -81,6 +81,16 @@ test('a backup replaces only a closed database, and only when it is whole', asyn
   throws(() => new Database(Buffer.from('not a database')), { code: 'SQLITE_NOTADB' });
 });
 
+test('a backup that replaces a file is as private as its source',
+  { skip: process.platform === 'win32' }, async t => {
+    const db = open(t), target = newPath();
+    await db.backup(target);
+    fs.chmodSync(target, 0o644);
+    fs.chmodSync(db.name, 0o600);
+    await db.backup(target);
+    equal(fs.statSync(target).mode & 0o777, 0o600);
+  });
+
 test('the backups and images of an encrypted database need its key', async t => {
   const key = Buffer.alloc(32, 7), db = open(t, newPath(), { key }), target = newPath();
   const read = copy => copy.prepare('SELECT a FROM t').pluck().get();

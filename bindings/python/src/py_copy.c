@@ -3,7 +3,6 @@
 #include "bindings/python/src/binding.h"
 
 #include <sdb/backup.h>
-#include <sdb/encryption.h>
 
 struct backup_request {
     Connection *source, *target;
@@ -21,24 +20,12 @@ static bool report_progress(PyObject *progress, sqlite3_backup *backup, int code
     return !PyErr_Occurred();
 }
 
-static bool is_connection_encrypted(const Connection *c)
-{
-    sdb_db *db = NULL;
-
-    (void)sdb_sql_database(bridge_sql(c->db), 0, &db);
-    return sdb_is_encrypted(db);
-}
-
 static bool run_backup(const struct backup_request *r)
 {
     sqlite3_backup *backup;
     bool ok, is_busy;
     int code;
 
-    if (is_connection_encrypted(r->source) && !is_connection_encrypted(r->target) &&
-        PyErr_WarnEx(PyExc_UserWarning, "the database is encrypted, but this backup is plain text",
-                     2) < 0)
-        return false;
     WITHOUT_GIL(backup = sqlite3_backup_init(r->target->db, "main", r->source->db, r->schema));
     if (!backup) return connection_check(r->target, SQLITE_ERROR);
     do {

@@ -146,6 +146,22 @@ class FolderTest(ArchiveCase):
             self.assertRaises(sdb.DatabaseError, self.restored, key=wrong)
             self.assertRaises(sdb.DatabaseError, self.open, key=wrong)
 
+    def test_rekey_names_the_command_for_an_archived_database(self) -> None:
+        key = bytes(range(32))
+        self.open(key=key).close()
+        with contextlib.closing(sdb.connect("app.sdb", key=key)) as db:
+            self.assertRaisesRegex(sdb.Error, "--data-key", db.execute, "PRAGMA rekey = 'new'")
+
+    @unittest.skipIf(sys.platform == "win32", "needs file modes")
+    def test_restored_file_is_as_private_as_the_database(self) -> None:
+        self.insert(1)
+        pathlib.Path("app.sdb").chmod(0o600)
+        archive = self.open()
+        archive.flush()
+        archive.checkpoint()
+        self.assertEqual(self.restored(), [1])
+        self.assertEqual(pathlib.Path("copy1.sdb").stat().st_mode & 0o777, 0o600)
+
     def test_outage_is_shown_and_made_up_for(self):
         archive = self.open(interval=0.01, close_timeout=0.05)
         os.rename("backups", "away")

@@ -159,7 +159,7 @@ class InterfaceTest(DatabaseTest):
         with closing(sdb.connect(path, key="it's a passphrase")) as db:
             self.assertEqual(db.execute("SELECT v FROM t").fetchall(), [("a secret marker",)])
             with closing(sdb.connect(":memory:")) as plain:
-                self.assertWarnsRegex(UserWarning, "plain text", db.backup, plain)
+                self.assertRaisesRegex(sdb.OperationalError, "plain text", db.backup, plain)
 
     def test_sqlite_file_is_readable_and_never_overwritten(self):
         path = os.path.join(self.folder, "old.db")

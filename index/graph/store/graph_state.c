@@ -181,10 +181,10 @@ static sdb_status find_removed_edge(struct model *model, sdb_txn *txn)
     return status;
 }
 
-static const struct model_type graph_type = {.name = "graph", .state_size = sizeof(void *),
-                                             .clear = clear_model, .step = run_step,
-                                             .purge = fold_all_deltas,
-                                             .find_deleted = find_removed_edge};
+static const struct model_type graph_type = {
+    .name = "graph", .state_size = sizeof(void *), .clear = clear_model, .step = run_step,
+    .purge = fold_all_deltas, .find_deleted = find_removed_edge,
+    .replace_unused_names = sdb__graph_replace_unused_names};
 
 sdb_status sdb__graph_open_model(sdb_keyspace *keyspace)
 {

@@ -219,6 +219,9 @@ SDB_MUST_USE sdb_status sdb__graph_use_name(struct graph *graph, uint32_t name);
 /* Called before and after a commit. */
 SDB_MUST_USE sdb_status sdb__graph_names_store(struct graph *graph);
 void sdb__graph_names_committed(struct graph *graph);
+/* model_type.replace_unused_names (graph_unused_names.c). */
+SDB_MUST_USE sdb_status sdb__graph_replace_unused_names(struct model *model, sdb_txn *txn,
+                                                        model_put_fn put, void *context);
 
 /* ---- index entries (graph_index.c) -------------------------------------------------------- */
 

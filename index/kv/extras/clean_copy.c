@@ -7,8 +7,8 @@
  * (unlogged_copy.c). Data models also keep deleted rows in live entries, which the caller purges.
  *
  * The copy has the keyspace ids, the commit number and the log position of its source, and is a
- * backup like that of sdb_backup. If a purge commits, the source's log no longer applies to it, so
- * it gets a database id of its own.
+ * backup like that of sdb_backup. If a keyspace is renamed or a purge commits, the source's log no
+ * longer applies to it, so it gets a database id of its own.
  *
  * Invariants: I1 the source is only read. I2 the file has no superblock, and so is no database,
  *   before it is complete and closed. I3 a failure leaves no file.
@@ -61,6 +61,7 @@ struct clean_copy {
     sdb_db *db; /* the copy */
     struct unlogged_copy fill;
     uint64_t total_bytes;
+    bool has_renamed;
 };
 
 /* ---- the snapshot ------------------------------------------------------------------------- */
@@ -171,9 +172,15 @@ static sdb_status report_copied(void *context, uint64_t done_bytes)
 
 static sdb_status copy_one_keyspace(struct clean_copy *c, const struct copied_keyspace *k)
 {
-    const struct bytes name = {(const uint8_t *)k->source->name, strlen(k->source->name)};
+    const struct clean_copy_renaming *renaming = c->options->renaming;
+    char renamed[SDB_KEYSPACE_NAME_MAX + 1];
+    const char *text = renaming ? renamed : k->source->name;
     sdb_db *db = c->db;
     sdb_status status;
+
+    if (renaming) renaming->name(c->options->purge_context, k->source->name, renamed);
+    if (strcmp(text, k->source->name) != 0) c->has_renamed = true;
+    const struct bytes name = {(const uint8_t *)text, strlen(text)};
 
     (void)pthread_mutex_lock(&db->commit_lock);
     status = sdb__keyspace_apply_make(db, k->id, name, k->packing, db->last_commit);
@@ -182,7 +189,9 @@ static sdb_status copy_one_keyspace(struct clean_copy *c, const struct copied_ke
     if (status == SDB_OK) status = sdb__keyspace_apply_ttl(target, k->ttl_ms);
     (void)pthread_mutex_unlock(&db->commit_lock);
     TRY(status);
-    return sdb__unlogged_copy_keyspace(&c->fill, k->source, target);
+    status = renaming ? renaming->fill(c->options->purge_context, &c->fill, k->source, target)
+                      : SDB_END;
+    return status == SDB_END ? sdb__unlogged_copy_keyspace(&c->fill, k->source, target) : status;
 }
 
 static sdb_options options_of_copy(const sdb_db *source, uint32_t page_size)
@@ -208,7 +217,10 @@ static sdb_status create_copy(struct clean_copy *c, const sdb_db *source)
 
 static sdb_status fill_copy(struct clean_copy *c, sdb_db *source)
 {
+    const struct clean_copy_renaming *renaming = c->options->renaming;
+
     TRY(begin_reading(c, source));
+    if (renaming) TRY(renaming->begin(c->options->purge_context, source, c->txn));
     TRY(create_copy(c, source));
     TRY(sdb__db_inherit_features(c->db, source));
     /* A split leaves bytes behind of entries that a purge may remove. */
@@ -288,7 +300,7 @@ static sdb_status erase_copy(struct clean_copy *c)
     /* Step 1 would also merge the models that have no deleted data, and so commit. */
     sdb__erasure_assume_scrubbed(db);
     TRY(c->options->purge(c->options->purge_context, &c->fill));
-    const bool has_changed = db->last_commit != c->position.commit;
+    const bool has_changed = c->has_renamed || db->last_commit != c->position.commit;
 
     if (has_changed) TRY(leave_replication(c));
     if (has_changed || has_dictionaries(c)) {

@@ -7,6 +7,16 @@
 
 #include "index/kv/extras/unlogged_copy.h"
 
+/* Lets the caller rename keyspaces. A copy in which it does so becomes a new database. */
+struct clean_copy_renaming {
+    /* Called first, with the transaction that is copied. */
+    sdb_status (*begin)(void *context, sdb_db *source, sdb_txn *txn);
+    void (*name)(void *context, const char *stored, char out[SDB_KEYSPACE_NAME_MAX + 1]);
+    /* Fills a keyspace whose entries contain such names. SDB_END: they are copied as they are. */
+    sdb_status (*fill)(void *context, struct unlogged_copy *copy, sdb_keyspace *source,
+                       sdb_keyspace *target);
+};
+
 struct clean_copy_options {
     /*
      * Removes what the data models of the complete copy, `copy->to`, still store of deleted data.
@@ -16,6 +26,7 @@ struct clean_copy_options {
     void *purge_context;
     sdb_progress_fn progress; /* may be NULL */
     void *context;
+    const struct clean_copy_renaming *renaming; /* gets `purge_context`; may be NULL */
 };
 
 /* See sdb_backup_clean and sdb_backup_to_memory. */

@@ -108,8 +108,8 @@ static sdb_status expect_no_folder(const sdb_db *db, const char *suffix, const c
     status = sdb__io_folder_list(db->io, path, stop_at_first_name, NULL);
     if (status == SDB_EXISTS)
         return FAIL(SDB_INVALID, "cannot change the key of %s: %s holds %s, which would keep the "
-                    "old one; back up the database, and change the key of the backup", db->path,
-                    path, contents);
+                    "old one; back up the database, and change the key of the backup (after a "
+                    "leak, with 'sdb rekey --data-key')", db->path, path, contents);
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 

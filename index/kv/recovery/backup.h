@@ -11,7 +11,7 @@
 /* Ends the refusal of a backup that belongs to no known database. */
 #define BACKUP_MERGED_HINT                                                                         \
     "; a copy from VACUUM INTO, sqlite3_serialize or backup --clean is a new database if "         \
-    "deleted rows had to be merged out of it"
+    "deleted rows or old names had to be removed from it"
 
 /* A pinned checkpoint, and where its backup goes. */
 struct backup_source {

@@ -16,6 +16,7 @@
 
 #include "engine/base/invariant.h"
 #include "engine/base/status.h"
+#include "engine/io/copy_access.h"
 #include "engine/pager/block_copy.h"
 #include "engine/pager/stored.h"
 #include "index/kv/core/birth.h"
@@ -74,6 +75,7 @@ static sdb_status load_old_backup(struct backup_update *u, bool is_new)
     if (status == SDB_CORRUPT)
         return FAIL(SDB_WRONG_KEY, "%s does not have the data key of %s", u->path, u->db->path);
     TRY(status);
+    TRY(sdb__io_narrow(u->files.target, u->files.source));
     /* An earlier update may have ended before its superblock was durable. */
     TRY(sdb__io_sync(u->files.out, u->files.target));
     return sdb__map_load(&u->old_map, u->files.out, u->files.target, &u->old.slot[u->old.newest],

@@ -7,6 +7,7 @@
 
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
+#include "engine/io/copy_access.h"
 #include "index/kv/db/moved_file.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/files/convert/conversion.h"
@@ -80,6 +81,7 @@ static sdb_status open_copy(struct conversion *c, const char *folder, sdb_db **o
     options.encryption_key = c->key;
     TRY(sdb__convert_to_file(c, path));
     TRY(c->missing_status);
+    TRY(sdb__access_narrow(-1, path, &c->file->about)); /* its backups take its mode */
     TRY(sdb_open(path, &options, out_db));
     TRY(sdb__db_set_missing(*out_db, &c->missing));
     return sdb__db_set_path(*out_db, c->file->path, sdb__sqlite_name(c->file, note, path));

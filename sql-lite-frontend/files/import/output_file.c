@@ -16,8 +16,10 @@
 
 #include "engine/base/status.h"
 #include "engine/formats/tabular/import_config.h"
+#include "engine/io/copy_access.h"
 #include "engine/io/descriptor.h"
 #include "engine/platform/os.h"
+#include "index/kv/extras/db_access.h"
 #include "sql-lite-frontend/api/session.h"
 
 enum { OUTPUT_FRAME_BYTES = 1 << 20 };
@@ -32,13 +34,6 @@ static sdb_status fail_output(const struct output_file *out)
 
 /* ---- opening ------------------------------------------------------------------------------ */
 
-static bool stat_open_database(const struct database *database, struct stat *out)
-{
-    const char *path = database->db ? sdb_path(database->db) : NULL;
-
-    return path && stat(path, out) == 0;
-}
-
 /* Text has no NUL bytes, and a database has some in its header. */
 static bool is_replaceable(const char *path)
 {
@@ -52,26 +47,41 @@ static bool is_replaceable(const char *path)
                          memcmp(head, "\x1f\x8b", 2) == 0 || memcmp(head, "\x28\xb5", 2) == 0);
 }
 
-/* A new file gets the permissions of the database, and a replaced one keeps its own. */
+static bool stat_source(const struct output_file *out, int database, struct stat *out_facts)
+{
+    const sdb_db *db = out->sql->databases[database].db;
+
+    return db && database != DATABASE_TEMP && sdb__db_stat_file(db, out_facts);
+}
+
+/*
+ * A new file gets the permissions of the main database, and a replaced one keeps its own. Users who
+ * cannot read all of the connection's databases lose theirs.
+ */
 static sdb_status create_temporary(struct output_file *out, const struct stat *replaced)
 {
     static _Atomic unsigned serial;
-    struct stat database;
+    struct stat source;
     mode_t mode = replaced ? replaced->st_mode : 0666;
 
-    if (!replaced && stat_open_database(&out->sql->databases[DATABASE_MAIN], &database))
-        mode = database.st_mode | S_IWUSR;
+    if (!replaced && stat_source(out, DATABASE_MAIN, &source)) mode = source.st_mode | S_IWUSR;
+    for (int i = 0; i < DATABASES_MOST; i++)
+        if (stat_source(out, i, &source)) mode &= ~sdb__access_denied(&source, true);
     do {
         (void)snprintf(out->temporary, sizeof out->temporary, "%s.part-%x", out->path,
                        (unsigned)getpid() + serial++);
         out->fd = sdb__fd_open(AT_FDCWD, out->temporary, O_WRONLY | O_CREAT | O_EXCL, mode & 0666);
     } while (out->fd < 0 && errno == EEXIST);
+    if (out->fd < 0) {
+        *out->temporary = '\0';
+        return fail_output(out);
+    }
     /* Undoes the umask. A file system without permissions may refuse that. */
-    if (out->fd >= 0 && replaced && !sdb__os_copy_access_list(AT_FDCWD, out->path, out->fd))
+    if (replaced && !sdb__os_copy_access_list(AT_FDCWD, out->path, out->fd))
         (void)fchmod(out->fd, mode & 0666);
-    if (out->fd >= 0) return SDB_OK;
-    *out->temporary = '\0';
-    return fail_output(out);
+    for (int i = 0; i < DATABASES_MOST; i++) /* the file's group is known only now */
+        if (stat_source(out, i, &source)) TRY(sdb__access_narrow(out->fd, out->path, &source));
+    return SDB_OK;
 }
 
 static int is_output_interrupted(void *sql)

@@ -275,7 +275,8 @@ START_TEST(a_plain_image_is_encrypted_before_it_is_written_to)
     sqlite3 *db = open_and_run(":memory:", CREATE_MARKED);
     const struct image image = serialize(db, true);
 
-    RUNS(db, "PRAGMA key = " KEY_A, SQLITE_OK);
+    ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
+    db = open_and_run(":memory:", "PRAGMA key = " KEY_A);
     ck_assert_int_eq(deserialize(db, image, SQLITE_DESERIALIZE_READONLY), SQLITE_OK);
     ck_assert_int_eq(deserialize(db, image, SQLITE_DESERIALIZE_FREEONCLOSE), SQLITE_OK);
     RUNS(db, "INSERT INTO t SELECT * FROM t", SQLITE_OK);
@@ -344,7 +345,8 @@ START_TEST(a_plain_image_reaches_a_file_only_without_a_key)
     sqlite3 *db = open_and_run(":memory:", CREATE_MARKED);
     const struct image image = is_sqlite ? sqlite_image() : serialize(db, true);
 
-    RUNS(db, has_key ? "DROP TABLE t; PRAGMA key = " KEY_A : "DROP TABLE t", SQLITE_OK);
+    ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
+    db = open_and_run(":memory:", has_key ? "PRAGMA key = " KEY_A : "");
     sqlite3_temp_directory = folder;
     ck_assert_int_ne(deserialize(db, (struct image){image.bytes, 300}, 0), SQLITE_OK);
     ck_assert_msg(!deserialize(db, image, is_readonly ? SQLITE_DESERIALIZE_READONLY : 0), "%s",
@@ -487,27 +489,96 @@ START_TEST(a_key_in_a_uri_is_never_ignored_or_quoted)
 }
 END_TEST
 
-static void count_notice(void *count, int code, const char *message)
+START_TEST(a_backup_of_an_encrypted_database_needs_an_encrypted_destination)
 {
-    *(int *)count += code == SQLITE_WARNING && strstr(message, "plain text");
-}
-
-START_TEST(copies_that_stay_plain_log_a_warning)
-{
-    enum { CONFIG_LOG = 16 };
-    int notices = 0;
-
-    ck_assert_int_eq(sqlite3_config(CONFIG_LOG, count_notice, &notices), SQLITE_OK);
     sqlite3 *from = open_and_run("a.db", "PRAGMA key = " KEY_A "; CREATE TABLE t(a)");
-    sqlite3 *to = open_and_run("b.db", _i ? "" : "PRAGMA key = " KEY_B);
+    sqlite3 *to = open_and_run(_i ? ":memory:" : "b.db", "");
+
+    ck_assert_ptr_null(sqlite3_backup_init(to, "main", from, "main"));
+    ck_assert_ptr_nonnull(strstr(sqlite3_errmsg(to), "open the destination with a key"));
+    RUNS(to, "PRAGMA key = " KEY_B, SQLITE_OK);
     sqlite3_backup *backup = sqlite3_backup_init(to, "main", from, "main");
 
     ck_assert_int_eq(sqlite3_backup_step(backup, -1), SQLITE_DONE);
+    RUNS(to, "SELECT * FROM t", SQLITE_OK);
     ck_assert(!sqlite3_backup_finish(backup) && !sqlite3_close(from) && !sqlite3_close(to));
-    ck_assert_int_eq(notices, _i);
-    run_and_close("file:m?mode=memory&cache=shared", "PRAGMA key = " KEY_A);
-    ck_assert_int_eq(notices, _i + 1);
-    ck_assert_int_eq(sqlite3_config(CONFIG_LOG, NULL, NULL), SQLITE_OK);
+}
+END_TEST
+
+START_TEST(a_backup_narrows_the_permissions_of_its_destination)
+{
+    const mode_t mask = umask(022);
+    sqlite3 *from = open_and_run("a.db", "CREATE TABLE t(a)");
+    sqlite3 *to = open_and_run("b.db", "CREATE TABLE u(a)");
+    sqlite3_backup *backup = sqlite3_backup_init(to, "main", from, "main");
+    struct stat facts;
+    glob_t files;
+
+    ck_assert_int_eq(chmod("a.db", _i ? 0640 : 0600), 0);
+    ck_assert_int_eq(sqlite3_backup_step(backup, -1), SQLITE_DONE);
+    ck_assert(glob("b.db*", 0, NULL, &files) == 0 && files.gl_pathc > 1);
+    for (size_t i = 0; i < files.gl_pathc; i++) {
+        ck_assert_int_eq(stat(files.gl_pathv[i], &facts), 0);
+        if (!S_ISSOCK(facts.st_mode)) ck_assert_uint_eq(facts.st_mode & 066, _i ? 040 : 0);
+    }
+    globfree(&files);
+    (void)umask(mask);
+    ck_assert(!sqlite3_backup_finish(backup) && !sqlite3_close(from) && !sqlite3_close(to));
+}
+END_TEST
+
+START_TEST(the_image_of_an_attached_database_keeps_its_key_in_a_transaction)
+{
+    sqlite3 *db = open_and_run("a.db", "ATTACH 'b.db' AS b KEY " KEY_B "; BEGIN;"
+                                       "CREATE TABLE b.confidential(a)");
+    sqlite3_int64 size;
+    unsigned char *image = sqlite3_serialize(db, "b", &size, 0);
+
+    ck_assert(image && !memmem(image, (size_t)size, "confidential", 12));
+    ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
+    db = open_and_run(":memory:", "PRAGMA key = " KEY_B);
+    ck_assert_int_eq(sqlite3_deserialize(db, "main", image, size, size, 0), SQLITE_OK);
+    RUNS(db, "SELECT * FROM confidential", SQLITE_OK);
+    ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
+    sqlite3_free(image);
+}
+END_TEST
+
+START_TEST(a_shared_database_in_memory_is_encrypted_or_refuses_the_key)
+{
+    static const char name[] = "file:m?mode=memory&cache=shared";
+    sqlite3 *db = open_and_run(name, ""), *other = open_and_run(name, "");
+
+    RUNS(db, "PRAGMA key = " KEY_A, SQLITE_ERROR);
+    ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
+    RUNS(db, "PRAGMA key = " KEY_A "; CREATE TABLE t(a); VACUUM INTO 'c.db'", SQLITE_OK);
+    run_and_close(name, "PRAGMA key = " KEY_A "; SELECT * FROM t");
+    ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
+    expect_locked("c.db", "", "no key was given");
+    db = open_and_run(":memory:", "CREATE TABLE t(a)");
+    RUNS(db, "PRAGMA key = " KEY_A, SQLITE_ERROR);
+    ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
+}
+END_TEST
+
+static void read_key_id(char out[16])
+{
+    enum { KEY_ID_OFFSET = 256 + 104 }; /* docs/format/encryption.md */
+    FILE *file = fopen("a.db", "rb");
+
+    ck_assert(file && !fseek(file, KEY_ID_OFFSET, SEEK_SET) && fread(out, 16, 1, file) == 1);
+    ck_assert_int_eq(fclose(file), 0);
+}
+
+START_TEST(rekey_replaces_the_data_key)
+{
+    char before[16], after[16];
+
+    run_and_close("a.db", "PRAGMA key = " KEY_A "; CREATE TABLE t(a)");
+    read_key_id(before);
+    run_and_close("a.db", "PRAGMA key = " KEY_A "; PRAGMA rekey = " KEY_B "; SELECT * FROM t");
+    read_key_id(after);
+    ck_assert_mem_ne(before, after, sizeof before);
 }
 END_TEST
 
@@ -584,7 +655,12 @@ int main(void)
     tcase_add_test(cases, pragmas_that_give_no_key_still_run);
     tcase_add_test(cases, a_key_in_a_uri_encrypts_and_is_not_kept_in_the_name);
     tcase_add_test(cases, a_key_in_a_uri_is_never_ignored_or_quoted);
-    tcase_add_loop_test(cases, copies_that_stay_plain_log_a_warning, 0, 2);
+    tcase_add_loop_test(cases, a_backup_of_an_encrypted_database_needs_an_encrypted_destination, 0,
+                        2);
+    tcase_add_loop_test(cases, a_backup_narrows_the_permissions_of_its_destination, 0, 2);
+    tcase_add_test(cases, the_image_of_an_attached_database_keeps_its_key_in_a_transaction);
+    tcase_add_test(cases, a_shared_database_in_memory_is_encrypted_or_refuses_the_key);
+    tcase_add_test(cases, rekey_replaces_the_data_key);
     tcase_add_test(cases, sqlcipher_export_encrypts_and_decrypts);
     tcase_add_test(cases, attach_never_ignores_a_key_and_export_replaces_nothing);
     suite_add_tcase(suite, cases);

@@ -18,8 +18,12 @@ like "$(gzip -dc o.csv.gz)" "id,note,*1,\"'=*,-9.50,true*" "a header, and a guar
 is "$(cat o.txt o.json | tr '\n' ' ')" '2024-02-29;1 NA;2 NA;NA [ {"id":2} ] ' "options, parameters"
 
 chmod 664 o.csv
+chmod 644 t.sdb
 (umask 077 && "$sdb" t.sdb "COPY t TO 'o.csv'")
 is "$(stat -c %a o.csv)" 664 "a replaced file keeps its permissions"
+(umask 077 && "$sdb" private.sdb "CREATE TABLE p AS SELECT 1")
+"$sdb" t.sdb "ATTACH 'private.sdb' AS a; COPY a.p TO 'p.csv'; COPY t TO 'o.csv'"
+is "$(stat -c %a p.csv o.csv | sort -u)" 600 "except for users who cannot read a database"
 
 printf 'p,q\nr,s\n' >words.csv
 printf 'b,a\nx,y\n' >named.csv

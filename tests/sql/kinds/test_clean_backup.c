@@ -3,6 +3,7 @@
 #include <sdb/backup.h>
 #include <sdb/hook.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "engine/io/overlay.h"
 #include "index/kv/core/database.h"
@@ -153,16 +154,69 @@ START_TEST(a_guest_merges_the_archived_database)
 }
 END_TEST
 
-START_TEST(deleted_rows_of_a_read_only_archived_database_are_reported)
+START_TEST(a_read_only_archived_database_with_deleted_rows_is_refused)
 {
     fill(_i, archive);
     DO(models[_i].remove);
     close_file();
     open_file(KV_PATH, SDB_OPEN_READONLY, NULL);
-    SAYS(sdb_backup_clean(db, base, NULL, NULL), SDB_END, "read-only");
+    SAYS(sdb_backup_clean(db, base, NULL, NULL), SDB_INVALID, "read-only");
+    OK(sdb_backup(db, base, NULL, NULL)); /* the refusal has left no file */
     close_file();
     open_file(KV_PATH, 0, archive);
     roll_forward(_i);
+}
+END_TEST
+
+START_TEST(the_copy_of_a_renamed_table_has_its_rows_and_no_old_name)
+{
+    struct kv_folder to;
+    char expected[32];
+
+    open_file(KV_PATH, 0, NULL);
+    DO("CREATE TABLE former_name(a UNIQUE, b); INSERT INTO former_name VALUES (1, zeroblob(9000))");
+    DO(models[_i].create);
+    add_rows(_i, 1, 600);
+    DO("ALTER TABLE former_name RENAME TO plain; ALTER TABLE t RENAME TO u");
+    (void)snprintf(expected, sizeof expected, "%s", sql_rows(sql, "SELECT count(*) FROM u"));
+    kv_folder_make(&to);
+    OK(sdb_backup_clean(db, kv_in(&to, KV_PATH), NULL, NULL));
+    read_folder(&to);
+    ck_assert(!folder_has("former_name", 11) && !folder_has("sql/t/", 6));
+    SAYS(sdb_backup_incremental(db, kv_in(&to, KV_PATH), NULL, NULL, NULL), SDB_INVALID,
+         "old names");
+    ck_assert_int_eq(rename(kv_in(&to, KV_PATH), base), 0);
+    kv_folder_remove(&to);
+    close_file();
+    open_file("base", 0, NULL);
+    GIVES("SELECT count(*) FROM u", expected);
+    GIVES("SELECT length(b) FROM plain WHERE a = 1", "9000");
+    GIVES("PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+START_TEST(an_old_name_is_refused_if_the_log_or_a_prepared_transaction_needs_it)
+{
+    open_file(KV_PATH, 0, _i ? archive : NULL);
+    DO("CREATE TABLE t(a); ALTER TABLE t RENAME TO u");
+    if (!_i) DO("BEGIN; INSERT INTO u VALUES (1); PREPARE TRANSACTION 'p'");
+    SAYS(sdb_backup_clean(db, base, NULL, NULL), _i ? SDB_INVALID : SDB_BUSY, "old name of u");
+    ck_assert_int_ne(access(base, F_OK), 0);
+}
+END_TEST
+
+START_TEST(an_empty_keyspace_of_a_dropped_table_is_left_out)
+{
+    struct kv_folder to;
+
+    open_file(KV_PATH, 0, NULL);
+    DO("CREATE TABLE t(a)");
+    (void)kv_keyspace(db, "sql/dropped_name/9"); /* as after a crash in DROP TABLE */
+    kv_folder_make(&to);
+    OK(sdb_backup_clean(db, kv_in(&to, KV_PATH), NULL, NULL));
+    read_folder(&to);
+    ck_assert(!folder_has("dropped_name", 12));
+    kv_folder_remove(&to);
 }
 END_TEST
 
@@ -193,7 +247,8 @@ START_TEST(a_read_only_connection_does_not_merge_the_archived_database)
 
     vacuum_into_base();
     ck_assert_uint_eq(db->last_commit, commit);
-    ck_assert(strstr(warning, "read-only"));
+    ck_assert(strstr(warning, "a new database") && strstr(warning, "read-only"));
+    SAYS(sdb_backup_incremental(db, base, NULL, NULL, NULL), SDB_INVALID, "deleted rows");
 }
 END_TEST
 
@@ -287,13 +342,13 @@ START_TEST(holes_are_no_room_for_a_purge)
 }
 END_TEST
 
-START_TEST(a_prepared_load_that_prevents_a_merge_is_reported)
+START_TEST(a_prepared_load_that_prevents_a_merge_is_refused)
 {
     fill(COLUMNS, NULL);
     DO(models[COLUMNS].remove);
     DO("BEGIN; INSERT INTO t SELECT value FROM generate_series(1, 100000); "
        "PREPARE TRANSACTION 'p'");
-    SAYS(sdb_backup_clean(db, base, NULL, NULL), SDB_END, "prepared transaction");
+    SAYS(sdb_backup_clean(db, base, NULL, NULL), SDB_BUSY, "prepared transaction");
 }
 END_TEST
 
@@ -396,12 +451,17 @@ int main(void)
     tcase_add_loop_test(cases, a_merged_copy_is_refused_with_the_cause, 0, MODELS);
     tcase_add_loop_test(cases, the_copy_of_an_archived_database_rolls_forward, 0, 2 * MODELS);
     tcase_add_test(cases, a_guest_merges_the_archived_database);
-    tcase_add_loop_test(cases, deleted_rows_of_a_read_only_archived_database_are_reported, 0,
+    tcase_add_loop_test(cases, a_read_only_archived_database_with_deleted_rows_is_refused, 0,
                         MODELS);
+    tcase_add_loop_test(cases, the_copy_of_a_renamed_table_has_its_rows_and_no_old_name, 0,
+                        MODELS - 1); /* a materialized view keeps its table from being renamed */
+    tcase_add_loop_test(cases, an_old_name_is_refused_if_the_log_or_a_prepared_transaction_needs_it,
+                        0, 2);
+    tcase_add_test(cases, an_empty_keyspace_of_a_dropped_table_is_left_out);
     tcase_add_test(cases, a_read_only_connection_does_not_merge_the_archived_database);
     tcase_add_loop_test(cases, a_purge_leaves_room_for_the_log, 0, 2 * ROOMS);
     tcase_add_loop_test(cases, holes_are_no_room_for_a_purge, 0, 8);
-    tcase_add_test(cases, a_prepared_load_that_prevents_a_merge_is_reported);
+    tcase_add_test(cases, a_prepared_load_that_prevents_a_merge_is_refused);
     tcase_add_test(cases, a_centroid_keeps_no_deleted_vector);
     tcase_add_loop_test(cases, a_dump_copies_only_what_has_deleted_rows, 0, MODELS);
     tcase_add_test(cases, a_temporary_database_takes_bounded_memory);

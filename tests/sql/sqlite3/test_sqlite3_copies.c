@@ -18,7 +18,10 @@ static void setup(void)
     memcpy(folder + sizeof folder - 7, "XXXXXX", 6);
     ck_assert(mkdtemp(folder) && chdir(folder) == 0);
     OK(sqlite3_open("source", &db));
-    RUN(db, "CREATE TABLE t(v TEXT PRIMARY KEY); CREATE VIRTUAL TABLE f USING fts5(v);"
+    RUN(db, "CREATE TABLE swordfish(v TEXT PRIMARY KEY); ALTER TABLE swordfish RENAME TO t;"
+            "CREATE VIRTUAL TABLE net USING graph;"
+            "INSERT INTO net(id, labels) VALUES (1, '[\"Swordfish\"]'); DELETE FROM net;"
+            "CREATE VIRTUAL TABLE f USING fts5(v);"
             "INSERT INTO t VALUES ('swordfish'), ('kept'); INSERT INTO f SELECT v FROM t;"
             "DELETE FROM t WHERE v <> 'kept'; DELETE FROM f WHERE v <> 'kept'");
 }
@@ -29,7 +32,7 @@ static void teardown(void)
     ck_assert(unlink("source") == 0 && chdir("/") == 0 && rmdir(folder) == 0);
 }
 
-/* Takes over the image, which must be the database of setup() without its deleted row. */
+/* Takes over the image, which must be the database of setup() without its deleted data. */
 static sqlite3 *open_clean_image(unsigned char *image, sqlite3_int64 size)
 {
     sqlite3 *copy;

@@ -63,13 +63,11 @@ static int download_backup(const struct remote_transfer *transfer, const char *p
                            uint64_t *out_bytes)
 {
     const struct tool *tool = transfer->tool;
-    const mode_t mask = umask(S_IRWXG | S_IRWXO);
     char *part = NULL;
     struct backup_download download = {.fd = tool_begin_file(tool, path, false, &part)};
     sdb_status status;
     int done;
 
-    (void)umask(mask);
     if (download.fd < 0) return STATUS_FAILED;
     progress_begin(&download.progress, "downloading", PROGRESS_BYTES);
     status = sdb_client_download(transfer->client, "/v1/backup", write_backup_piece, &download);

@@ -12,12 +12,14 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/io/copy_access.h"
 #include "engine/remote/rados/rados_io.h"
 #include "engine/text/timestamp.h"
 #include "services/replication/archive/store/archive_files.h"
 #include "services/replication/archive/store/archive_reader.h"
 #include "services/replication/archive/store/folder_store.h"
 #include "index/kv/core/log_folder.h"
+#include "index/kv/core/log_shipper.h"
 #include "index/kv/core/unlock.h"
 #include "index/kv/recovery/db_history.h"
 #include "index/kv/recovery/recover_batch.h"
@@ -410,6 +412,28 @@ static sdb_status expect_no_database(const struct restore *restore)
     return sdb__log_folders_expect_none(restore->io, restore->path);
 }
 
+/*
+ * The new files take their mode from the spill file. A folder's checkpoints have the permissions of
+ * their database. Those of a bucket are unknown, so it counts as private.
+ */
+static sdb_status restrict_new_files(struct restore *restore)
+{
+    const char *url = restore->watched.bucket.store->url;
+    struct stat source = {.st_mode = S_IRUSR | S_IWUSR};
+    struct file_path folder;
+
+    if (!sdb__io_is_native(restore->io)) return SDB_OK;
+    if (is_folder_url(url)) {
+        TRY(sdb__path_join(&folder, url + strlen(FOLDER_URL_PREFIX), "/",
+                           ARCHIVE_CHECKPOINT_PREFIX));
+        if (stat(folder.text, &source) != 0)
+            return FAIL(SDB_IO, "cannot read the permissions of %s", folder.text);
+    }
+    TRY(sdb__access_narrow(-1, restore->spill_path.text, &source));
+    sdb__io_inherit_access(restore->io, restore->spill);
+    return SDB_OK;
+}
+
 static sdb_status prepare(struct restore *restore, const char *path)
 {
     int64_t holder;
@@ -433,6 +457,7 @@ static sdb_status run(struct restore *restore)
 {
     sdb_status status = sdb__database_remove(restore->io, restore->part.text); /* of a killed run */
 
+    if (status == SDB_OK) status = restrict_new_files(restore);
     if (status == SDB_OK) status = fill(restore);
     if (status == SDB_OK) status = verify(restore);
     if (status == SDB_OK) status = expect_no_database(restore);

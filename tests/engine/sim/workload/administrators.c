@@ -5,9 +5,11 @@
 #include <sdb/monitor.h>
 #include <sdb/prepared.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "index/kv/core/cache_size.h"
 #include "index/kv/core/erasure.h"
+#include "sql-lite-frontend/api/clean_backup.h"
 #include "tests/engine/sim/workload/activities.h"
 #include "tests/engine/sim/workload/range_model.h"
 
@@ -36,12 +38,14 @@ static bool back_up(struct worker *worker)
     return back_up_with(worker, sdb_backup);
 }
 
-/* A copy that reports deleted rows is complete too. */
+/* If an archive could not roll the copy forward, it is made as by VACUUM INTO instead. */
 static sdb_status write_clean_backup(sdb_db *db, const char *path, sdb_progress_fn progress,
                                      void *context)
 {
-    const sdb_status status = sdb_backup_clean(db, path, progress, context);
+    sdb_status status = sdb_backup_clean(db, path, progress, context);
 
+    if (status != SDB_INVALID || !strstr(sdb_errmsg(), "rolled forward")) return status;
+    status = sdb__backup_clean(db, true, path, progress, context);
     return status == SDB_END ? SDB_OK : status;
 }
 

@@ -138,6 +138,7 @@ int cmd_sync(struct tool *tool, const struct args *args)
         done = tool_misuse(tool, "A and B must be different databases");
     if (!done) done = sync_copy_open(tool, args, 0, TOOL_WRITE, &run.a);
     if (!done) done = check_before_creating(&run, args);
+    tool->copied_from = args->operand[0].text;
     if (!done) done = sync_copy_open(tool, args, 1, TOOL_MAKE, &run.b);
     if (!done) done = args->count == 2 ? sync_all(&run) : sync_named(&run, args);
     if (!done && args->count == 2) {
