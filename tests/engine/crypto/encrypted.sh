@@ -99,7 +99,7 @@ run "$sdb" restore --force a.sdb b.sdb
 like "$status $(grep -c secret b.sdb) $err" "1 0 *replaced by plain text*" \
     "a plain backup does not replace an encrypted database"
 cp a.sdb rekey
-is "$("$sdb" rekey "get users ann")" secret-value "a database named like a new command opens"
+is "$("$sdb" ./rekey "get users ann")" secret-value "a database named like a command opens"
 rm rekey
 
 check "the passphrase is asked for, twice if it is new, and not echoed" prompts
