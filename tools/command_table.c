@@ -242,7 +242,7 @@ static const struct command recovery_subcommands[] = {
      archive_list_details, ACCEPT(JSON) | ACCEPT(KEY_FILE), 1, 2, cmd_archive_list},
     {"archive forget", "FILE",
      "Make a closed database forget its log archive",
-     "Later commits are not archived, and their writers are not warned. The archive is kept.",
+     "Later commits are accepted without the archive, and are not archived. The archive is kept.",
      ACCEPT(JSON) | ACCEPT_FILE, 1, 1, cmd_archive_forget},
     {0},
 };

@@ -946,6 +946,8 @@ declare namespace Database {
   function restoreArchive(location: string, file: string, options?: RestoreOptions): RestoreResult;
   function restoreArchiveAsync(location: string, file: string, options?: RestoreOptions & Signal):
     Promise<RestoreResult>;
+  /** Lets a closed file, such as a copy, take commits without the archive that it remembers. */
+  function forgetArchive(file: string, options?: Pick<RestoreOptions, 'key'>): void;
   /** Oldest first. */
   function listArchive(location: string, options?: { s3?: S3Options }): ArchiveGeneration[];
   function listArchiveAsync(location: string, options?: { s3?: S3Options } & Signal):

@@ -27,6 +27,7 @@ module.exports.openArchive = archive.openArchive;
 module.exports.openArchiveAsync = archive.openArchiveAsync;
 module.exports.restoreArchive = archive.restoreArchive;
 module.exports.restoreArchiveAsync = archive.restoreArchiveAsync;
+module.exports.forgetArchive = archive.forgetArchive;
 module.exports.listArchive = archive.listArchive;
 module.exports.listArchiveAsync = archive.listArchiveAsync;
 module.exports.ObjectId = ObjectId;

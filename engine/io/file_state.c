@@ -8,6 +8,7 @@
  */
 #include "engine/io/file_state.h"
 
+#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -68,14 +69,33 @@ void sdb__io_before_truncate(struct io_file *file, uint64_t bytes)
     atomic_fetch_add(&file->truncations, 1);
 }
 
-/* Some network file systems report no links for a file that has a name, so the inode decides. */
-static bool path_names_another(const struct io_file *file, const struct stat *opened)
+enum path_target { PATH_OWN_FILE, PATH_OTHER_FILE, PATH_NO_FILE, PATH_UNKNOWN };
+
+static enum path_target find_target(const struct io_file *file, const struct stat *opened)
 {
     const struct posix_name name = sdb__posix_name(file->io, file->path);
     struct stat named;
 
-    return fstatat(name.folder, name.path, &named, 0) == 0 &&
-           (named.st_dev != opened->st_dev || named.st_ino != opened->st_ino);
+    if (fstatat(name.folder, name.path, &named, 0) != 0)
+        return errno == ENOENT || errno == ENOTDIR ? PATH_NO_FILE : PATH_UNKNOWN;
+    return named.st_dev == opened->st_dev && named.st_ino == opened->st_ino ? PATH_OWN_FILE
+                                                                            : PATH_OTHER_FILE;
+}
+
+/* Some network file systems report no links for a file that has a name, so the path decides. */
+static bool is_deleted(const struct io_file *file, const struct stat *opened)
+{
+    const enum path_target target = opened->st_nlink ? PATH_OWN_FILE : find_target(file, opened);
+
+    return target == PATH_OTHER_FILE || target == PATH_NO_FILE;
+}
+
+bool sdb__io_is_displaced(const struct io_file *file)
+{
+    struct stat about;
+
+    return sdb__os_examine(posix_fd(file), &about) == 0 &&
+           find_target(file, &about) == PATH_OTHER_FILE;
 }
 
 struct file_state sdb__io_file_state(const struct io_file *file)
@@ -88,7 +108,7 @@ struct file_state sdb__io_file_state(const struct io_file *file)
     return (struct file_state){
         .is_truncated = (uint64_t)about.st_size < min_bytes &&
                         atomic_load(&file->truncations) == truncations,
-        .is_replaced = about.st_nlink == 0 && path_names_another(file, &about)};
+        .is_deleted = is_deleted(file, &about)};
 }
 
 bool sdb__io_has_lost_write(const struct io_file *file, uint64_t from)

@@ -7,13 +7,15 @@
 
 struct file_state {
     bool is_truncated; /* it is shorter than this handle has seen it or made it */
-    bool is_replaced;  /* it has no name left, and another file has its path */
+    bool is_deleted;   /* it has no name left */
 };
 
 /* Starts to track the size, when this handle has become the file's only writer. */
 void sdb__io_track_size(struct io_file *file);
 /* Any thread may call it. What the system does not tell counts as unchanged. */
 struct file_state sdb__io_file_state(const struct io_file *file);
+/* Whether another file has its path. Any thread may call it. */
+bool sdb__io_is_displaced(const struct io_file *file);
 /*
  * Reads IO_BLOCK bytes from the file itself and not from its overlay, without counting them. What
  * is beyond the end reads as zeros. False if the read fails. `out` must be aligned for direct I/O.

@@ -13,6 +13,7 @@
 #include "engine/pager/pool.h"
 
 enum { INTERVAL_NS = 1000 * 1000, DIRECT_INTERVAL_NS = 100 * INTERVAL_NS };
+enum { PAUSE_NS = 20 * 1000 }; /* many times as long as the system call that follows it */
 
 sdb_status sdb__fail_overwritten(const char *path)
 {
@@ -62,7 +63,7 @@ sdb_status sdb__pager_check_file(struct pager *p)
         return SDB_OK;
     const struct file_state state = sdb__io_file_state(file);
 
-    atomic_store(&p->watch.is_replaced, state.is_replaced);
+    atomic_store(&p->watch.is_deleted, state.is_deleted);
     /* The successor of a deposed owner writes superblocks of its own. */
     if ((state.is_truncated || has_lost_superblock(p) ||
          sdb__io_has_lost_write(file, UINT64_C(2) * SUPERBLOCK_SIZE)) &&
@@ -84,7 +85,28 @@ sdb_status sdb__pager_check_file_if_due(struct pager *p)
     return SDB_OK;
 }
 
-bool sdb__pager_file_is_replaced(const struct pager *p)
+void sdb__pager_check_path(struct pager *p)
 {
-    return atomic_load(&p->watch.is_replaced);
+    if (!atomic_load(&p->watch.is_on)) return;
+    atomic_store(&p->watch.is_displaced, sdb__io_is_displaced(p->options.file));
+    if (sdb__io_is_direct(p->options.file)) /* its other checks are rare */
+        atomic_store(&p->watch.is_deleted, sdb__io_file_state(p->options.file).is_deleted);
+    p->watch.last_commit_ns = sdb__clock_now_ns();
+}
+
+void sdb__pager_check_links_after_pause(struct pager *p)
+{
+    if (!atomic_load(&p->watch.is_on)) return;
+    uint64_t now_ns = sdb__clock_now_ns();
+
+    if (now_ns - p->watch.last_commit_ns >= PAUSE_NS) {
+        atomic_store(&p->watch.is_deleted, sdb__io_file_state(p->options.file).is_deleted);
+        now_ns = sdb__clock_now_ns(); /* or a slow system call would count as the next pause */
+    }
+    p->watch.last_commit_ns = now_ns;
+}
+
+bool sdb__pager_has_lost_path(const struct pager *p)
+{
+    return atomic_load(&p->watch.is_deleted) || atomic_load(&p->watch.is_displaced);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * file_check.h: notices that another program has overwritten, truncated or deleted the file.
+ * file_check.h: notices that another program has overwritten, replaced or deleted the file.
  *
  * Locks do not stop `cp backup app.sdb`. A writer that went on would acknowledge commits that no
  * recovery finds, and its next checkpoint would mix two databases in one file.
@@ -31,7 +31,11 @@ void sdb__pager_watch_file(struct pager *pager);
 SDB_MUST_USE sdb_status sdb__pager_check_file(struct pager *pager);
 /* The same at most once a millisecond, or 10 times a second with direct I/O, where it is slow. */
 SDB_MUST_USE sdb_status sdb__pager_check_file_if_due(struct pager *pager);
-/* Whether the last check has found another file in the place of this one. */
-bool sdb__pager_file_is_replaced(const struct pager *pager);
+/* Looks for another file at the path. Calls of this and of the next must not overlap. */
+void sdb__pager_check_path(struct pager *pager);
+/* Looks for a deletion, with one system call, unless the last call was less than 20 us ago. */
+void sdb__pager_check_links_after_pause(struct pager *pager);
+/* Whether the last checks have found the file deleted, or another file at its path. */
+bool sdb__pager_has_lost_path(const struct pager *pager);
 
 #endif

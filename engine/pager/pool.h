@@ -153,9 +153,10 @@ struct pager {
     struct extent_cache extents;
     struct dirty_extents dirty_extents;
     struct {
-        _Atomic bool is_on, is_overwritten, is_replaced;
+        _Atomic bool is_on, is_overwritten, is_deleted, is_displaced;
         _Atomic uint64_t next_sequence; /* of the superblock that is, or was last, being written */
         _Atomic uint64_t due_ns;
+        uint64_t last_commit_ns;
     } watch; /* file_check.c */
 };
 

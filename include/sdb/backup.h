@@ -80,16 +80,16 @@ SDB_API SDB_MUST_USE sdb_status sdb_backup_incremental(sdb_db *db, const char *p
 
 typedef struct sdb_log_archive_info {
     size_t size;         /* sizeof(sdb_log_archive_info), set by the caller */
-    char location[1024]; /* a folder or an s3:// URL; empty if the database has no archive */
-    char warning[1024];  /* empty, or why commits do not reach that archive; show it to the user */
+    char location[1024]; /* a folder or a URL; empty if the database has no archive */
+    char warning[1024];  /* empty, or why commits would not reach that archive, and so fail */
 } sdb_log_archive_info;
 
 /*
  * Returns the archive of the handle, or else the one that its file remembers. A writer without
  * sdb_options.archive_folder uses the latter, unless the file is a copy or has been moved, the
- * folder is missing or not writable, or the archive is in S3. It then still commits, `warning` is
- * set, and its first commit is reported as SDB_BACKGROUND_ARCHIVE (sdb/monitor.h). A read-only
- * handle gets the warning that a writer would. Any thread may call it.
+ * folder is missing or not writable, or the archive has a URL and no handle ships it. Its commits
+ * then fail with SDB_READONLY and the text of `warning`. A read-only handle gets the warning that a
+ * writer would if no handle shipped the archive. Any thread may call it.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_log_archive_stat(sdb_db *db, sdb_log_archive_info *out_info);
 

@@ -238,7 +238,7 @@ typedef struct sdb_options {
      * Folder in which the log is kept for sdb_restore: each segment is copied there, durably,
      * before it is used again or removed, and the rest when the database is closed or recovered.
      * The first commit makes the file remember it, and later writers use it without this option;
-     * sdb_log_archive_stat (sdb/backup.h) tells if they cannot. A folder can serve many databases.
+     * if they cannot, their commits fail (sdb/backup.h). A folder can serve many databases.
      * Where it cannot be written, checkpoints fail and the log grows; so does sdb_close, and the
      * next sdb_open goes on.
      * Checkpoints in the background try again after a failed write; when two in a row have failed

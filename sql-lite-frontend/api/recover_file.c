@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/database.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/api/recover_schema.h"
@@ -171,6 +172,13 @@ static sdb_status create_empty_file(struct io *io, const char *path)
     return SDB_OK;
 }
 
+static sdb_status open_part_file(struct salvage *s, struct io *io, const char *part, sdb_db **out)
+{
+    TRY(sdb__db_open(io, part, &s->options, out));
+    sdb__log_archive_ignore(*out);
+    return SDB_OK;
+}
+
 /* Names that the catalog has lost are inferred from a first copy, which a second then replaces. */
 static sdb_status copy_keyspaces(struct salvage *s, struct io *io, const char *part)
 {
@@ -181,7 +189,7 @@ static sdb_status copy_keyspaces(struct salvage *s, struct io *io, const char *p
 
     TRY(sdb__salvage_copy(s, io, part));
     if (!s->has_bad_catalog) return SDB_OK;
-    TRY(sdb__db_open(io, part, &s->options, &db));
+    TRY(open_part_file(s, io, part, &db));
     status = sdb__recover_names(s, db, &has_named);
     if (status != SDB_OK) ASIDE(sdb_close(db));
     TRY(status == SDB_OK ? sdb_close(db) : status);
@@ -214,7 +222,7 @@ static sdb_status fill_part_file(struct salvage *s, struct io *io, const char *p
     TRY(sdb__salvage_catalog(s));
     TRY(copy_keyspaces(s, io, part));
     needs_repair = has_loss(s, NULL);
-    TRY(sdb__db_open(io, part, &s->options, &db));
+    TRY(open_part_file(s, io, part, &db));
     status = needs_repair ? SDB_OK : sdb__recover_has_bad_chunks(s, db, &needs_repair);
     if (status == SDB_OK && needs_repair) status = repair_tables(s, db);
     if (status != SDB_OK && !ends_recovery(status)) {

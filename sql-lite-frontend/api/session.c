@@ -111,7 +111,8 @@ static sdb_status drop_if_orphan(void *context, sdb_keyspace *keyspace)
         return SDB_OK;
     const sdb_status status = sweep_keyspace(s->db, keyspace);
 
-    return status == SDB_NOTFOUND ? SDB_OK : status; /* another connection has dropped it */
+    /* Another connection has dropped it, or the file can be read but takes no commits. */
+    return status == SDB_NOTFOUND || status == SDB_READONLY ? SDB_OK : status;
 }
 
 sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark)

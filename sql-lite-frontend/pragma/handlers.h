@@ -50,6 +50,8 @@ static inline bool is_on(const struct expr *x)
 struct value sdb__tell_trust(const struct asking *a);
 SDB_MUST_USE sdb_status sdb__set_trust(struct sdb_sql *sql, const struct statement *pragma);
 SDB_MUST_USE sdb_status sdb__set_heap_limit(struct sdb_sql *sql, const struct statement *pragma);
+/* SDB_INVALID for a word that is_on would take as false although it does not say so. */
+SDB_MUST_USE sdb_status sdb__pragma_require_boolean(const struct statement *pragma);
 /* Warns if the pragma asks for a maximum below `actual`, which is negative if there is none. */
 void sdb__pragma_warn_of_maximum(struct sdb_sql *sql, const struct statement *pragma,
                                  int64_t actual);

@@ -2,7 +2,8 @@
 /*
  * safety_settings.c: pragmas that a program sets to protect itself.
  *
- * One that sdb cannot obey reports a warning, unless it asks for no more than sdb does anyway.
+ * One that sdb cannot obey fails, unless it asks for no more than sdb does anyway. One that only
+ * tunes the log or the threads reports a warning.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,10 +24,21 @@ sdb_status sdb__set_trust(struct sdb_sql *sql, const struct statement *pragma)
 
 sdb_status sdb__set_heap_limit(struct sdb_sql *sql, const struct statement *pragma)
 {
-    if (number_of(pragma->expr, 0) > 0)
-        sdb_sql_warn(sql, "PRAGMA hard_heap_limit has no effect: use PRAGMA soft_heap_limit to "
-                          "limit the memory of each statement");
-    return SDB_OK;
+    (void)sql;
+    if (number_of(pragma->expr, 0) <= 0) return SDB_OK;
+    return FAIL(SDB_INVALID, "PRAGMA hard_heap_limit is not supported: use PRAGMA soft_heap_limit "
+                "to limit the memory of each statement");
+}
+
+sdb_status sdb__pragma_require_boolean(const struct statement *pragma)
+{
+    static const char *const negatives[] = {"off", "false", "no", "0"};
+    const char *word = word_of(pragma->expr);
+
+    if (!word || is_on(pragma->expr)) return SDB_OK;
+    for (size_t i = 0; i < sizeof negatives / sizeof *negatives; i++)
+        if (sdb__name_compare(word, negatives[i]) == 0) return SDB_OK;
+    return FAIL(SDB_INVALID, "PRAGMA %s must be ON or OFF, got %.40s", pragma->name, word);
 }
 
 void sdb__pragma_warn_of_maximum(struct sdb_sql *sql, const struct statement *pragma,

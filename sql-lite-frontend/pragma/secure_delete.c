@@ -28,23 +28,19 @@ sdb_status sdb__secure_delete_set(struct sdb_sql *sql, int place, uint8_t level)
 {
     const int first = place == DATABASE_ANY ? 0 : place;
     const int end = place == DATABASE_ANY ? DATABASES_MOST : place + 1;
-    bool is_refused[DATABASES_MOST] = {false};
 
     for (int i = first; i < end; i++) {
         const sdb_status status =
             is_erasure_user(sql, i, level) ? sdb__erasure_acquire(sql->databases[i].db) : SDB_OK;
 
-        is_refused[i] = status == SDB_INVALID;
-        if (status == SDB_OK || is_refused[i]) continue;
+        if (status == SDB_OK) continue;
         while (i-- > first)
-            if (is_erasure_user(sql, i, level) && !is_refused[i])
-                sdb__erasure_release(sql->databases[i].db);
+            if (is_erasure_user(sql, i, level)) sdb__erasure_release(sql->databases[i].db);
         return status;
     }
     for (int i = first; i < end; i++) {
         struct database *d = &sql->databases[i];
 
-        if (is_refused[i]) continue;
         if (is_erasure_user(sql, i, d->secure_delete)) sdb__erasure_release(d->db);
         if (d->name) d->secure_delete = level;
     }
@@ -179,11 +175,13 @@ bool sdb__checkpoint_is_busy(const struct sdb_sql *sql)
 
 /* ---- erasures without the setting --------------------------------------------------------- */
 
+#define NOT_ERASED "deleted data is not yet erased from the file: %s"
+
 static void warn_of_remains(struct sdb_sql *sql, const char *cause)
 {
     char text[400];
 
-    (void)snprintf(text, sizeof text, "deleted data is not yet erased from the file: %s", cause);
+    (void)snprintf(text, sizeof text, NOT_ERASED, cause);
     sdb__session_calls.warn(sql, text);
 }
 
@@ -197,14 +195,18 @@ static sdb_status open_models_or_warn(struct sdb_sql *sql, int place)
     return SDB_OK;
 }
 
+/* With the setting on, the erasure is part of the request, so a delay fails the statement. */
 sdb_status sdb__secure_delete_vacuum(struct sdb_sql *sql, int place, sdb_progress_fn progress,
                                      void *context)
 {
+    const bool must_erase = sql->databases[place].secure_delete != SECURE_DELETE_OFF;
     enum erasure_delay delay = DELAY_NONE;
 
-    TRY(open_models_or_warn(sql, place));
+    TRY(must_erase ? sdb__secure_delete_open_models(sql, place) : open_models_or_warn(sql, place));
     TRY(sdb__vacuum_and_erase(sql->databases[place].db, progress, context, &delay));
-    if (delay != DELAY_NONE) warn_of_remains(sql, sdb__erasure_cause(delay));
+    if (delay == DELAY_NONE) return SDB_OK;
+    if (must_erase) return FAIL(SDB_BUSY, NOT_ERASED, sdb__erasure_cause(delay));
+    warn_of_remains(sql, sdb__erasure_cause(delay));
     return SDB_OK;
 }
 

@@ -291,6 +291,7 @@ static sdb_status set_secure_delete(struct sdb_sql *sql, const struct statement 
     const bool is_fast = word && sdb__name_compare(word, "fast") == 0;
 
     if (place == DATABASES_MOST) return no_database(pragma);
+    if (!is_fast) TRY(sdb__pragma_require_boolean(pragma));
     return sdb__secure_delete_pragma(sql, place,
                                      is_fast ? SECURE_DELETE_FAST : is_on(pragma->expr));
 }

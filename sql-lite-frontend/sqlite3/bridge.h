@@ -21,6 +21,9 @@ void bridge_init(void);
 /* A flag of bridge_open, with the effect of sdb_no_log=1 in a URI. SQLite has no such flag. */
 enum { BRIDGE_OPEN_NO_LOG = 1 << 30 };
 
+/* Says that the process may end without closing its connections, which therefore keep a log. */
+void bridge_expect_abrupt_exit(void);
+
 /* sqlite3_open_v2 with an I/O backend: "auto", "io_uring" or "posix". */
 int bridge_open(const char *name, sqlite3 **out, int flags, const char *vfs, const char *backend);
 

@@ -322,8 +322,6 @@ bool shim_adopt_database(struct database *d);
 /* Records the error for an inherited handle on `db`, and returns SQLITE_MISUSE. */
 int shim_fail_inherited(sqlite3 *db);
 void shim_init_mutex(sqlite3 *db);
-/* Has the program set a callback for sqlite3_log? */
-bool shim_has_logger(void);
 /* These reset their file's global state in the child. */
 void shim_databases_after_fork(void);
 void shim_process_after_fork(void);

@@ -9,6 +9,7 @@
 #include "index/kv/core/priority.h"
 #include "sql-lite-frontend/schema/file_access.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/shim_place.h"
 #include "sql-lite-frontend/sqlite3/shim_reader.h"
 
 struct bridged_call {
@@ -232,10 +233,16 @@ int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
     return code;
 }
 
+void bridge_expect_abrupt_exit(void)
+{
+    shim_expect_abrupt_exit();
+}
+
+/* For a database that was opened with sdb_no_log=1. */
 static bool must_sync(const sqlite3 *db, const struct hold *hold)
 {
     return !hold->has_lost_commits && !(hold == &db->own && db->readonly) &&
-           sdb__db_options(hold->database->db)->flags & SDB_OPEN_NO_LOG;
+           sdb__db_options(hold->database->db)->durability == SDB_DURABILITY_NONE;
 }
 
 int bridge_sync_before_close(sqlite3 *db)

@@ -17,6 +17,7 @@
 #include <sdb/replace.h>
 #include <sdb/share.h>
 
+#include "index/kv/core/log_archive.h"
 #include "sql-lite-frontend/sqlite3/bridge.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "engine/base/mutant.h"
@@ -119,6 +120,8 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
                      about.st_size == 0;
     if (d->for_readers) options.flags = SDB_OPEN_READONLY | SDB_OPEN_EMPTY_OK;
     if (!place->memory) options.flags |= SDB_OPEN_SQLITE_NAMES | shim_sharing_flags(place);
+    if (place->skips_log && !place->memory && !place->readonly)
+        options.durability = SDB_DURABILITY_NONE;
     code = shim_open_sqlite_file(db, place, path, d);
     if (code == SQLITE_OK && !d->db)
         code = shim_note_open(db, open_handle(place, path, &options, &d->db));
@@ -133,8 +136,6 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
         free_database(d);
         return code;
     }
-    if (!place->memory && !place->readonly && !d->readonly && shim_has_logger())
-        shim_log_if_unarchived(d->db);
     *out = d;
     return SQLITE_OK;
 }
@@ -227,7 +228,9 @@ static sdb_status open_image(const char *path, bool readonly, const sdb_encrypti
         options.flags = SDB_OPEN_EMPTY_OK | (readonly ? SDB_OPEN_READONLY : SDB_OPEN_MUST_EXIST);
         options.cache_most_bytes = CACHE_MOST_BYTES;
         options.backend = SDB_BACKEND_POSIX;
-        return sdb_open(path, &options, out);
+        status = sdb_open(path, &options, out);
+        if (status == SDB_OK) sdb__log_archive_ignore(*out);
+        return status;
     }
     if (readonly) return sdb_convert_open(path, NULL, out);
     options.flags = SDB_OPEN_NO_THREADS;

@@ -20,7 +20,7 @@
 
 enum { ACCESS_FLAGS = SQLITE_OPEN_READONLY | SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE };
 
-static atomic_bool shares_cache;
+static atomic_bool shares_cache, ends_abruptly;
 
 /* Connections of a file always share its cache. This only matters for in-memory databases. */
 int sqlite3_enable_shared_cache(int on)
@@ -140,14 +140,29 @@ int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, s
     place->may_skip_locks = sqlite3_uri_boolean(place->name, "immutable", 0) ||
                             sqlite3_uri_boolean(place->name, "nolock", 0) ||
                             (vfs && strcmp(vfs, OS_VFS "-none") == 0);
+    if (!place->memory && !place->must_exist && sqlite3_uri_parameter(place->name, "modeof") &&
+        access(place->name, F_OK) != 0)
+        return shim_fail(db, SQLITE_CANTOPEN, "modeof is not supported: create an empty file with "
+                         "the permissions that you want, and open that");
     if (flags & SQLITE_OPEN_NOFOLLOW && !place->memory && has_link(place->name))
         return shim_fail(db, SQLITE_CANTOPEN_SYMLINK, sqlite3_errstr(SQLITE_CANTOPEN));
     return SQLITE_OK;
 }
 
+void shim_expect_abrupt_exit(void)
+{
+    atomic_store(&ends_abruptly, true);
+}
+
+/* A worker usually ends by _exit or a signal, without a close. Only a log keeps its commits. */
+static bool omits_log(const struct place *place)
+{
+    return place->skips_log && !shim_forks && !atomic_load(&ends_abruptly);
+}
+
 unsigned shim_sharing_flags(const struct place *place)
 {
-    if (place->skips_log && !place->readonly) return SDB_OPEN_NO_LOG;
+    if (omits_log(place) && !place->readonly) return SDB_OPEN_NO_LOG;
     return SDB_OPEN_SHARED | SDB_OPEN_LAZY | (shim_takes_turns ? SDB_OPEN_TAKE_TURNS : 0);
 }
 
@@ -155,7 +170,7 @@ int shim_check_log(sqlite3 *db, const struct place *place, const struct database
 {
     const bool skips_log = sdb__db_options(d->db)->flags & SDB_OPEN_NO_LOG;
 
-    if (place->memory || place->readonly || d->readonly || skips_log == place->skips_log)
+    if (place->memory || place->readonly || d->readonly || skips_log == omits_log(place))
         return SQLITE_OK;
     return shim_failf(db, SQLITE_CANTOPEN, "%s: another connection has it open %s a log",
                       sqlite3_errstr(SQLITE_CANTOPEN), skips_log ? "without" : "with");

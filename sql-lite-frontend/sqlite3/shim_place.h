@@ -22,6 +22,8 @@ struct place {
 /* `vfs` may be NULL. Errors are reported on `db` (shim_place.c). */
 int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, struct place *place);
 int shim_take_backend(sqlite3 *db, const char *name, sdb_backend *out);
+/* Makes sdb_no_log=1 keep the log from now on, as it does in the child of a fork. */
+void shim_expect_abrupt_exit(void);
 /* The flags of sdb_open that share the file with other processes, or else SDB_OPEN_NO_LOG. */
 unsigned shim_sharing_flags(const struct place *place);
 /* Before a connection joins an open handle: those that write must agree on having a log. */
@@ -40,10 +42,9 @@ int shim_scratch_begin(sqlite3 *db, sqlite3_vfs *vfs, struct database *d);
 /* Writes it back, given the result of sdb_close. False: that failed, and the copy must be kept. */
 bool shim_scratch_end(const struct database *d, sdb_status closed);
 
-/* sdb_open for a place that has an archive. These two are in ext/shim_archive.c. */
+/* sdb_open for a place that has an archive. It is in ext/shim_archive.c. */
 sdb_status shim_open_archived(const struct place *place, const char *path,
                               const sdb_options *options, sdb_db **out);
-void shim_log_if_unarchived(sdb_db *db);
 /* Ends one use of a handle, and closes it after the last (shim_open.c). */
 void shim_leave_database(struct database *d);
 

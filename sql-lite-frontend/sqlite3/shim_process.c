@@ -62,15 +62,6 @@ int sqlite3_config(int what, ...)
     return SQLITE_OK;
 }
 
-bool shim_has_logger(void)
-{
-    (void)pthread_mutex_lock(&mutex);
-    const bool has_logger = logger.fn != NULL;
-
-    (void)pthread_mutex_unlock(&mutex);
-    return has_logger;
-}
-
 void sqlite3_log(int code, const char *format, ...)
 {
     char message[LOGGED_MOST];

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "index/kv/core/log_archive.h"
 #include "sql-lite-frontend/sqlite3/shim_place.h"
 
 void *shim_new(size_t size)
@@ -102,6 +103,13 @@ static bool is_callback_error(sdb_status status, const char *message)
            strcmp(plain, callback_error.message) == 0;
 }
 
+/* SQLite has no archives. The packages also say more than SQLite about a deleted file. */
+static bool needs_cause(const sqlite3 *db, const char *message)
+{
+    return strstr(message, NOT_ARCHIVED_TEXT) || strstr(message, "remember its archive") ||
+           (shim_takes_turns && db->code == SQLITE_READONLY_DBMOVED);
+}
+
 int shim_note(sqlite3 *db, sdb_status status)
 {
     const char *message = status == SDB_OK ? "" : sdb_errmsg();
@@ -123,6 +131,9 @@ int shim_note(sqlite3 *db, sdb_status status)
     if (status == SDB_IO || status == SDB_FULL) db->system_error = sdb_errno();
     if (is_verbatim || db->code == SQLITE_CONSTRAINT_TRIGGER)
         (void)sqlite3_snprintf(sizeof db->message, db->message, "%s", message);
+    else if (status == SDB_READONLY && needs_cause(db, message))
+        (void)sqlite3_snprintf(sizeof db->message, db->message, "%s: %s", sqlite3_errstr(db->code),
+                               message);
     else if (status == SDB_NOMEM || (status == SDB_READONLY && !sdb_errno()))
         (void)sqlite3_snprintf(sizeof db->message, db->message, "%s", sqlite3_errstr(db->code));
     else if (status == SDB_CONFLICT || (status == SDB_BUSY && sdb_errno() == ETIMEDOUT))

@@ -169,7 +169,8 @@ restore --until commit:4
 like "$status:$keys:$err" "1::*gap after commit 3*" "one of them cannot be the target"
 run "$sdb" archive list archive
 like "$status:$out" "0:*1-3*open*" "the listing shows the open log"
-mv archive unmounted && "$sdb" checkpoint app.sdb >/dev/null 2>&1 && mv unmounted archive
+mv app.sdb moved.sdb && mv app.sdb-wal moved.sdb-wal # a moved file recovers without the archive
+"$sdb" checkpoint moved.sdb >/dev/null && mv moved.sdb app.sdb
 restore
 like "$status:$keys:$err" "1::*recovered without the archive*" "lost commits still fail it"
 

@@ -19,6 +19,12 @@ restore()
     keys=$(test ! -e r.sdb || "$sdb" kv scan r.sdb k | cut -f1 | xargs)
 }
 
+# put_unarchived FILE KEY: commits without the archive, as an earlier release did.
+put_unarchived()
+{
+    "$sdb" archive forget "$1" >/dev/null && put "$1" "$2"
+}
+
 history_of()
 {
     echo "$out" | sed 's/.*"history":"\([0-9a-f]*\)".*/\1/'
@@ -42,18 +48,20 @@ like "$out" '*"log_archive":"/*/archive","log_archive_warning":""*' "stat shows 
 
 cp app.sdb copy.sdb
 put copy.sdb copied
-like "$status:$err" "0:*warning*not archived*a copy, or has been moved*" "a copy warns"
+like "$status:$err" "1:*not be archived*a copy, or has been moved*forget*" "a copy takes no commit"
 put r.sdb tested
-like "$status:$err" "0:*warning*not archived*" "and so does a restored one"
+like "$status:$err" "1:*not be archived*" "nor does a restored one"
 run "$sdb" copy.sdb "SELECT 1" </dev/null
-is "$err" "" "a shell that only reads does not"
+is "$status:$err" 0: "a shell can read it"
 run "$sdb" copy.sdb "CREATE TABLE t(a)" </dev/null
-like "$err" "*warning*not archived*" "one that writes does"
+like "$status:$err" "1:*not be archived*" "but not write"
+run "$sdb" --no-log copy.sdb "CREATE TABLE t(a)" </dev/null
+like "$status:$err" "1:*not be archived*" "not even without a log"
 restore --archive archive
 is "$status:$keys" "0:a b c" "the copies have not reached the archive"
 run "$sdb" archive forget copy.sdb
 put copy.sdb quiet
-is "$status:$err" "0:" "a file that has forgotten its archive does not warn"
+is "$status:$err" "0:" "a file that has forgotten its archive takes commits"
 
 # ---- histories ----------------------------------------------------------------------------------
 rm app.sdb
@@ -111,8 +119,9 @@ for folder in empty wrong; do
 done
 mv archive unmounted
 put app.sdb h
-like "$status:$err" "0:*warning*missing or not writable*" "a writer without its archive warns"
+like "$status:$err" "1:*missing or not writable*" "a writer without its archive is refused"
 ok "and does not create it" test ! -e archive
+put_unarchived app.sdb h
 mv unmounted archive
 for target in "" "--until=2999-01-01T00:00:00Z" "--until=commit:7"; do
     restore --archive archive ${target:+"$target"}
@@ -156,9 +165,10 @@ rm app.sdb-archref && mv new.sdb app.sdb
 restore --archive archive
 is "$status:$keys:$err" "0:a b:" "a recovered file without a new commit hides nothing"
 put app.sdb c
-like "$status:$err" "0:*not archived*recovered*new backup*" "its writer is warned"
+like "$status:$err" "1:*not be archived*recovered*new backup*" "its writer is refused"
+put_unarchived app.sdb c
 restore --archive archive
-like "$status:$keys:$err" "1::*after commit 3*rewritten or replaced*new backup*" "so is a restore"
+like "$status:$keys:$err" "1::*after commit 3*rewritten or replaced*new backup*" "and a restore"
 restore --archive archive --until commit:3
 is "$status:$keys:$err" "0:a b:" "an earlier target is still reached"
 put app.sdb d --archive archive
@@ -183,7 +193,8 @@ scene dumped
 "$sdb" app.sdb .dump 2>/dev/null | "$sdb" new.sdb
 mv new.sdb app.sdb
 put app.sdb c
-like "$status:$err" "0:*not archived*replaced*" "the writer of a loaded dump is warned"
+like "$status:$err" "1:*not be archived*replaced*" "the writer of a loaded dump is refused"
+put_unarchived app.sdb c
 restore --archive archive
 like "$status:$keys:$err" "1::*another database now*--partial*" "a restore is refused"
 restore --archive archive --partial
@@ -218,7 +229,7 @@ is "$status:$keys:$err" "0:a b c:" "a backup of the later history is restored"
 scene unknown-fork
 put app.sdb undone
 "$sdb" restore base.sdb live.sdb --archive archive --until commit:3 >/dev/null
-put live.sdb c
+put_unarchived live.sdb c
 put live.sdb d --archive archive
 restore --archive archive
 like "$status:$err" "1:*may have undone*new backup*--until commit:4*" \
@@ -231,7 +242,7 @@ scene before-move
 cd "$work" && mv before-move after-move && cd after-move || exit 1
 restore --archive archive
 is "$status:$keys:$err" "0:a b:" "a moved archive is restored"
-put app.sdb c
+put_unarchived app.sdb c
 restore --archive archive/
 like "$status:$keys:$err" "1::*after-move/app.sdb has later commits*" \
     "an original that has moved with it is found"
@@ -244,14 +255,40 @@ restore --archive archive
 like "$status:$err" "1:*has crashed*--log*" "a log that still exists is asked for"
 mv archive unmounted
 run "$sdb" checkpoint app.sdb
+like "$status:$err" "1:*missing or not writable*" "recovery keeps the log for a missing archive"
+run "$sdb" app.sdb "get k c"
+is "$status:$out" 0:x "while its commits can be read"
+"$sdb" archive forget app.sdb >/dev/null
 mv unmounted archive
 restore --archive archive
 like "$status:$err" "1:*recovered without the archive*new backup*" "one that is gone is not"
-put app.sdb d
+put app.sdb d --archive archive
 rm app.sdb
 restore --archive archive
 like "$status:$err" "1:*recovered without the archive*" "which a later log shows too"
 cd "$work" || exit 1
+
+# ---- an archive that needs a shipper ------------------------------------------------------------
+url=file://$work/shipped
+"$sdb" s.sdb "CREATE TABLE t(a)"
+if "$sdb" s.sdb --archive "$url" "SELECT 1" >/dev/null 2>&1; then
+    run "$sdb" s.sdb "INSERT INTO t VALUES (1)"
+    like "$status:$err" "1:*not be archived in $url*--archive URL*" "a script must name it"
+    run "$sdb" s.sdb "PRAGMA secure_delete = ON"
+    like "$status:$err" "1:*archives its log*" "secure_delete is refused while no shipper runs"
+    put s.sdb a
+    like "$status:$err" "1:*not be archived in $url*" "a command must name it too"
+    # shellcheck disable=SC2016 # the shell of .shell expands it
+    (printf 'INSERT INTO t VALUES (2);\n.shell kill -9 $PPID\n' |
+        "$sdb" s.sdb --archive "$url") 2>/dev/null
+    is "$("$sdb" s.sdb "SELECT * FROM t")" 2 "a reader recovers the file of a killed shipper"
+    run "$sdb" s.sdb --archive "$url" "INSERT INTO t VALUES (3)"
+    is "$status:$err" 0: "and leaves no gap"
+    "$sdb" restore "$url" s-copy.sdb >/dev/null
+    is "$("$sdb" s-copy.sdb "SELECT sum(a) FROM t")" 5 "so the archive has every commit"
+else
+    skip "this build has no archives with a URL"
+fi
 
 # ---- encryption ---------------------------------------------------------------------------------
 mkdir secret && cd secret || exit 1
@@ -283,7 +320,7 @@ if [ "$status" = 0 ]; then
     like "$status:$err" "0:*warning: make a new backup*--archive*" "and so does decrypt"
     unset SDB_KEY_FILE
     put app.sdb plaintext
-    like "$status:$err" "0:*warning*not archived*decrypted*" "a decrypted one warns"
+    like "$status:$err" "1:*not be archived*decrypted*" "a decrypted one takes no commit"
     is "$(grep -rl plaintext archive)" "" "and puts no plain text into the archive"
     put app.sdb f --archive archive
     put app.sdb g

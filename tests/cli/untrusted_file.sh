@@ -96,6 +96,6 @@ for query in "SELECT * FROM other.of_main" "DELETE FROM other.loot"; do
 done
 
 run "$sdb" :memory: "PRAGMA hard_heap_limit = 1000000"
-like "$status:$out:$err" "0:0:*warning: PRAGMA hard_heap_limit has no effect*" "a fixed limit warns"
+like "$status:$out:$err" "1::*PRAGMA hard_heap_limit is not supported*" "an unmet limit fails"
 
 done_testing

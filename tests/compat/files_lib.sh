@@ -32,8 +32,10 @@ list()
     if [ "$1" = imported ]; then grep -v '^main storage ' listing; else cat listing; fi
 }
 
+# The copies of the archived database remember its archive.
 change_and_list()
 {
+    case $1 in backup | restored | point-in-time) "$sdb" archive forget "$1.sdb" >/dev/null ;; esac
     tool_on change "$1" && list "$1"
 }
 

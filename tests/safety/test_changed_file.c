@@ -186,17 +186,56 @@ START_TEST(a_replaced_file_can_be_read_but_not_written)
 }
 END_TEST
 
-START_TEST(a_deleted_file_serves_as_temporary_storage)
+START_TEST(a_deleted_file_can_be_read_but_not_written)
+{
+    static const sdb_durability levels[] = {SDB_DURABILITY_FULL, SDB_DURABILITY_GROUP,
+                                            SDB_DURABILITY_NONE};
+    const enum role role = (enum role)(_i % ROLES);
+    sdb_db *db = open_as(role, false);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+    sdb_txn_set_durability(txn, levels[_i / ROLES]);
+    OK(sdb_put(txn, keyspace, TEXT("b"), TEXT("lost")));
+    SYSTEM_OK(unlink("a.sdb"));
+    sdb__clock_sleep_ns(50000); /* commits that do not sync look only after a pause */
+    SAYS(sdb_txn_commit(txn), SDB_READONLY, "deleted or replaced");
+    SAYS(sdb_put(NULL, keyspace, TEXT("b"), TEXT("lost")), SDB_READONLY, "deleted or replaced");
+    kv_expect(kv_keyspace(db, "later"), "a", "1");
+    OK(sdb_backup(owner ? owner : db, "saved.sdb", NULL, NULL));
+    OK(sdb_close(db));
+    OK(sdb_close(owner));
+    ck_assert_int_eq(access("a.sdb", F_OK), -1);
+    safety_expect("saved.sdb", "a", role == IDLE || role == LAZY_READER ? "old" : "new");
+}
+END_TEST
+
+START_TEST(a_file_that_was_moved_aside_for_another_takes_no_commit)
 {
     sdb_db *db = open_as((enum role)_i, false);
     sdb_keyspace *keyspace = kv_keyspace(db, "k");
 
-    SYSTEM_OK(unlink("a.sdb"));
-    kv_put_text(keyspace, "b", "kept");
-    OK(sdb_checkpoint(db));
-    kv_expect(keyspace, "b", "kept");
-    OK(sdb_close(db));
-    ck_assert_int_eq(access("a.sdb", F_OK), -1);
+    SYSTEM_OK(rename("a.sdb", "b.sdb") | rename("copy.sdb", "a.sdb"));
+    sdb__clock_sleep_ns(2 * SDB_MS_NS);
+    SAYS(sdb_put(NULL, keyspace, TEXT("b"), TEXT("lost")), SDB_READONLY, "deleted or replaced");
+    close_all(db);
+    safety_expect("a.sdb", "a", "old");
+}
+END_TEST
+
+/* The new handle is a writer, a reader or a lazy one. The first handle is idle meanwhile. */
+START_TEST(a_new_handle_reads_the_copy_that_has_overwritten_a_shared_file)
+{
+    static const unsigned flags[] = {0, SDB_OPEN_READONLY, SDB_OPEN_LAZY};
+    sdb_db *db = open_as(_i % 2 ? GUEST : LAZY_WRITER, false);
+
+    copy_file("copy.sdb", "a.sdb");
+    sdb_db *next = safety_open("a.sdb", SDB_OPEN_SHARED | flags[_i / 2]);
+
+    kv_expect(kv_keyspace(next, "k"), "a", "old");
+    OK(sdb_close(next));
+    close_all(db);
+    safety_expect("a.sdb", "a", "old");
 }
 END_TEST
 
@@ -239,7 +278,10 @@ int main(void)
     tcase_add_test(tests, a_copy_from_after_the_last_checkpoint_is_noticed);
     tcase_add_loop_test(tests, a_write_after_a_truncation_fails, 0, 2 * ROLES);
     tcase_add_loop_test(tests, a_replaced_file_can_be_read_but_not_written, 0, ROLES);
-    tcase_add_loop_test(tests, a_deleted_file_serves_as_temporary_storage, IDLE, WRITER + 1);
+    tcase_add_loop_test(tests, a_deleted_file_can_be_read_but_not_written, 0, 3 * ROLES);
+    tcase_add_loop_test(tests, a_file_that_was_moved_aside_for_another_takes_no_commit, 0, ROLES);
+    tcase_add_loop_test(tests, a_new_handle_reads_the_copy_that_has_overwritten_a_shared_file, 0,
+                        6);
     tcase_add_loop_test(tests, a_renamed_file_keeps_its_commits, 0, ROLES);
     tcase_add_loop_test(tests, a_damaged_superblock_is_not_taken_for_an_overwrite, 0, 2);
     return kv_main(suite);

@@ -64,7 +64,7 @@ END_TEST
 START_TEST(what_cannot_be_obeyed_is_not_echoed)
 {
     GIVES("PRAGMA mmap_size = 1000000; PRAGMA busy_timeout = 50;"
-          "PRAGMA locking_mode = EXCLUSIVE; PRAGMA analysis_limit = 9; PRAGMA hard_heap_limit = 9",
+          "PRAGMA locking_mode = EXCLUSIVE; PRAGMA analysis_limit = 9; PRAGMA hard_heap_limit = 0",
           "0;0;normal;0;0");
     DO("PRAGMA temp_store = FILE; PRAGMA automatic_index = OFF;"
        "PRAGMA read_uncommitted = ON; PRAGMA full_column_names = ON; PRAGMA no_such");

@@ -339,6 +339,18 @@ START_TEST(vacuum_warns_of_what_it_cannot_erase)
 }
 END_TEST
 
+START_TEST(with_the_setting_a_vacuum_that_cannot_erase_fails)
+{
+    begin_case();
+    GIVES("PRAGMA secure_delete = ON; CREATE TABLE t AS SELECT 'swordfish' AS v", "1");
+    OK(sdb_snapshot_make(db, "s"));
+    ck_assert(strstr(sql_rows(sql, "DELETE FROM t; VACUUM"), "a named snapshot"));
+    OK(sdb_snapshot_drop(db, "s"));
+    DO("VACUUM");
+    end_case();
+}
+END_TEST
+
 /* The handle stays open. In round 1, another connection has prepared the transaction. */
 START_TEST(a_close_erases_a_prepared_transaction_that_was_rolled_back)
 {
@@ -551,7 +563,7 @@ START_TEST(the_fts5_setting_needs_no_pragma)
 }
 END_TEST
 
-START_TEST(a_replicated_database_leaves_it_off)
+START_TEST(a_replicated_database_refuses_it)
 {
     sdb_replication *replication;
     char text[512];
@@ -560,7 +572,10 @@ START_TEST(a_replicated_database_leaves_it_off)
     OK(sdb_replication_open(db, NULL, &replication));
     (void)snprintf(text, sizeof text, "ATTACH '%s' AS a", kv_in(&folder, "a.sdb"));
     DO(text);
-    GIVES("PRAGMA secure_delete = ON; PRAGMA a.secure_delete; PRAGMA wal_checkpoint", "0;1;0|0|0");
+    ck_assert(strstr(sql_rows(sql, "PRAGMA secure_delete = ON"), "is replicated"));
+    ck_assert(strstr(sql_rows(sql, "PRAGMA a.secure_delete = enabled"), "must be ON or OFF"));
+    GIVES("PRAGMA secure_delete; PRAGMA a.secure_delete; PRAGMA a.secure_delete = ON;"
+          "PRAGMA wal_checkpoint", "0;0;1;0|0|0");
     sdb_replication_close(replication);
     end_case();
 }
@@ -594,11 +609,12 @@ int main(void)
     tcase_add_test(tests, vacuum_warns_of_what_it_cannot_erase);
     tcase_add_loop_test(tests, the_fts5_setting_needs_no_pragma, 0, 3);
     tcase_add_loop_test(tests, a_close_erases_a_prepared_transaction_that_was_rolled_back, 0, 2);
+    tcase_add_test(tests, with_the_setting_a_vacuum_that_cannot_erase_fails);
     tcase_add_test(tests, each_database_has_its_level);
     tcase_add_test(tests, a_delayed_erasure_is_busy);
     tcase_add_test(tests, the_pragma_opens_the_models_for_sdb_checkpoint);
     tcase_add_test(tests, a_series_without_chunks_loses_its_tags);
-    tcase_add_test(tests, a_replicated_database_leaves_it_off);
+    tcase_add_test(tests, a_replicated_database_refuses_it);
     tcase_add_test(tests, replication_that_begins_later_delays_the_erasure);
     suite_add_tcase(suite, tests);
     return suite_run(suite);

@@ -9,6 +9,7 @@
  * Costs: a look through the table for each option.
  * Not here: what options mean, except those that open a database.
  */
+#include "index/kv/core/log_shipper.h"
 #include "tools/common/args.h"
 #include "engine/text/removed_settings.h"
 #include "tools/common/tool_feature.h"
@@ -534,8 +535,9 @@ int args_opening(struct tool *tool, const struct args *args)
                            args_text(args, OPTION_PAGE_SIZE));
     options->page_size = (uint32_t)page_size;
     options->archive_folder = args_text(args, OPTION_ARCHIVE);
-    if (options->archive_folder && sdb_s3_is_url(options->archive_folder) &&
-        features_require(tool, "url:", "s3", "an archive in S3"))
+    if (options->archive_folder &&
+        (sdb_s3_is_url(options->archive_folder) || is_folder_url(options->archive_folder)) &&
+        features_require(tool, "url:", "s3", "an archive with a URL"))
         return STATUS_FAILED;
     tool->snapshot = args_text(args, OPTION_SNAPSHOT);
     if (args_has(args, OPTION_READONLY)) options->flags |= SDB_OPEN_READONLY;

@@ -10,6 +10,7 @@
  * Source: the end by the same signal is what the GNU C library manual asks of a handler (24.4.2).
  * Not here: the text forms of data (encode.h, render.h) and the progress bar (progress.h).
  */
+#include "index/kv/core/log_shipper.h"
 #include "tools/common/tool.h"
 
 #include <assert.h>
@@ -126,7 +127,9 @@ static int show_opening(void *context, sdb_phase phase, uint64_t done, uint64_t 
 static sdb_status open_once(const struct tool *tool, const char *path, const sdb_options *options,
                             sdb_db **out_db)
 {
-    if (!options->archive_folder || !sdb_s3_is_url(options->archive_folder))
+    const char *archive = options->archive_folder;
+
+    if (!archive || !(sdb_s3_is_url(archive) || is_folder_url(archive)))
         return sdb_open(path, options, out_db);
     assert(tool->open_archived); /* args_opening refuses the URL otherwise */
     return tool->open_archived(tool, path, options, out_db);
@@ -242,22 +245,6 @@ static uint64_t last_commit_of(sdb_db *db)
     return sdb_stat(db, &stats) == SDB_OK ? stats.commit_sequence : UINT64_MAX;
 }
 
-/* A shell may only read, as from a backup. With `defers` the warning waits for tool_close. */
-static void warn_if_unarchived(struct tool *tool, sdb_db *db, bool defers)
-{
-    sdb_log_archive_info archive = {.size = sizeof archive};
-
-    if (sdb_is_readonly(db)) return;
-    if (sdb_log_archive_stat(db, &archive) != SDB_OK) {
-        tool_note("sdb: warning: cannot tell whether commits are archived: %s", sdb_errmsg());
-    } else if (archive.warning[0] && defers) {
-        tool->unarchived = db;
-        tool->unarchived_after = last_commit_of(db);
-    } else if (archive.warning[0]) {
-        tool_note("sdb: warning: %s", archive.warning);
-    }
-}
-
 /* A database that gets its first data from tool->copied_from is as private as that file. */
 static sdb_status open_for_copy(const struct tool *tool, const char *path,
                                 const sdb_options *options, sdb_db **out_db)
@@ -310,20 +297,14 @@ int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_
         if (status != SDB_OK) return tool_close(tool, NULL, tool_fail_status(tool, status));
     }
     if (status != SDB_OK) return tool_fail_status(tool, status);
-    warn_if_unarchived(tool, db, access == TOOL_SHELL && !isatty(STDIN_FILENO));
     *out_db = db;
     return STATUS_DONE;
 }
 
 int tool_close(struct tool *tool, sdb_db *db, int status)
 {
-    sdb_status closed;
+    sdb_status closed = sdb_close(db);
 
-    if (db && db == tool->unarchived) {
-        tool->unarchived = NULL;
-        if (last_commit_of(db) != tool->unarchived_after) warn_if_unarchived(tool, db, false);
-    }
-    closed = sdb_close(db);
     if (closed == SDB_OK) closed = sdb_close(tool->beneath);
     tool->beneath = NULL;
     if (closed == SDB_OK) return status;

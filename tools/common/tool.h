@@ -41,8 +41,6 @@ struct tool {
     int busy_ms;          /* how long tool_open waits for another process */
     bool tolerates_busy;  /* tool_open then succeeds with a NULL database, instead of failing */
     struct shell_backend *backend; /* runs the shell's SQL on a server; NULL: on the file */
-    sdb_db *unarchived;   /* the shell's database, if its commits do not reach its archive */
-    uint64_t unarchived_after; /* its last commit when it was opened */
     sdb_db *beneath;      /* what that was opened from */
 };
 

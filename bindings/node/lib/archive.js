@@ -273,6 +273,12 @@ async function openArchiveAsync(file, location, options) {
   return finishOpen(carrier, file, closeTimeout);
 }
 
+/** @param {unknown} file @param {unknown} [options] */
+function forgetArchive(file, options) {
+  const { key } = check.options(options, ['key']);
+  callOnce(Op.forgetArchive, [check.name(file, 'the file name'), check.key(key)], nothing);
+}
+
 /** @param {unknown} location @param {unknown} file @param {unknown} options */
 function readRestoreRequest(location, file, options) {
   const given = check.options(options, ['until', 'key', 's3', 'partial']), { until } = given;
@@ -324,5 +330,5 @@ async function listArchiveAsync(location, options) {
 
 module.exports = {
   closeArchivesAndRaise, listArchive, listArchiveAsync, openArchive, openArchiveAsync,
-  restoreArchive, restoreArchiveAsync,
+  forgetArchive, restoreArchive, restoreArchiveAsync,
 };

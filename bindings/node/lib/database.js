@@ -92,8 +92,6 @@ class Database {
       connection.call(Op.open, settings.file, Number(settings.readonly), Number(settings.mustExist),
         settings.fileAccess, settings.timeout, settings.logger && 1, settings.image,
         settings.key, Number(settings.noLog), settings.backend);
-      const warning = !settings.image && connection.call(Op.checkArchive).string();
-      if (warning) process.emitWarning(warning, { code: 'SDB_NOT_ARCHIVED' });
       if (settings.mmapSize) connection.call(Op.exec, `PRAGMA mmap_size = ${settings.mmapSize}`);
       if (settings.dialect) setDialect(connection, settings.dialect);
     } catch (error) {

@@ -13,6 +13,7 @@ const struct operation archive_operations[] = {{0}};
 
 #include <assert.h>
 #include <sdb/archive.h>
+#include <sdb/backup.h>
 #include <sdb/encryption.h>
 
 #include "sql-lite-frontend/sqlite3/bridge_archive.h"
@@ -171,6 +172,24 @@ static sdb_status restore_archive(struct session *s, struct wire_reader *in)
     return status;
 }
 
+/* path, key or NULL */
+static sdb_status forget_archive(struct session *s, struct wire_reader *in)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_encryption_key *key = NULL;
+    const char *path = take_string(in);
+    const sdb_slice key_text = take_bytes(in);
+
+    if (key_text.size)
+        PROPAGATE(
+            check_status(s, sdb_encryption_key_from_text(key_text.data, key_text.size, &key)));
+    options.encryption_key = key;
+    const sdb_status status = check_status(s, sdb_log_archive_forget(path, &options));
+
+    sdb_encryption_key_free(key);
+    return status;
+}
+
 static int put_generation(void *session, const sdb_archive_generation *g)
 {
     const uint64_t counts[] = {g->first_commit, g->first_ms,        g->last_commit,
@@ -201,6 +220,7 @@ const struct operation archive_operations[] = {
     {"checkpointArchive", checkpoint_archive, ACCESS_NONE},
     {"statArchive", stat_archive, ACCESS_NONE},
     {"restoreArchive", restore_archive, ACCESS_NONE},
+    {"forgetArchive", forget_archive, ACCESS_NONE},
     {"listArchive", list_archive, ACCESS_NONE},
     {0},
 };

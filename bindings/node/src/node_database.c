@@ -48,19 +48,6 @@ static sdb_status open_database(struct session *s, struct wire_reader *in)
     return sdb_sql_exec(s->sql, "PRAGMA foreign_keys = ON", NULL, NULL);
 }
 
-/* -> why commits do not reach the log archive, or an empty string */
-static sdb_status check_archive(struct session *s, struct wire_reader *in)
-{
-    sdb_log_archive_info archive = {.size = sizeof archive};
-    sdb_status status = SDB_OK;
-
-    (void)in;
-    if (sqlite3_db_readonly(s->db, "main") == 0)
-        status = sdb_log_archive_stat(session_database(s), &archive);
-    put_string(&s->reply, status == SDB_OK ? archive.warning : sdb_errmsg());
-    return SDB_OK;
-}
-
 static sdb_status sync_before_close(struct session *s, struct wire_reader *in)
 {
     (void)in;
@@ -234,7 +221,6 @@ static sdb_status check_replaceable(struct session *s, struct wire_reader *in)
 
 const struct operation database_operations[] = {
     {"open", open_database, ACCESS_NONE},
-    {"checkArchive", check_archive, ACCESS_NONE},
     {"syncBeforeClose", sync_before_close, ACCESS_NONE},
     {"isStale", is_stale, ACCESS_NONE},
     {"getReadMark", get_read_mark, ACCESS_NONE},

@@ -103,7 +103,7 @@ test('an outage of the archive is shown while the event loop runs', async () => 
   await archive.closeAsync();
 });
 
-test('commits without the archive are reported and repaired, and an exit flushes', () => {
+test('commits without the archive are refused until it is forgotten, and an exit flushes', () => {
   const folder = newFolder();
   const run = code => runNode(['-e', `${PRELUDE} ${code}; process.exit()`], folder);
   const write = n => `new Database('db').exec(
@@ -111,7 +111,8 @@ test('commits without the archive are reported and repaired, and an exit flushes
   const warned = code => runNode(['-e', `${PRELUDE} ${code}`], folder).stderr;
   equal(run(`Database.openArchive('db', 'backups'); ${write(1)}`).stderr, '');
   deepEqual(restored(path.join(folder, 'backups')), [1]);
-  match(warned(write(2)), /SDB_NOT_ARCHIVED/);
+  match(warned(write(2)), /would not be archived.*openArchive/);
+  equal(warned(`Database.forgetArchive('db'); ${write(2)}`), '');
   match(warned(`Database.openArchive('db', 'backups')`), /SDB_ARCHIVE_GAP/);
   deepEqual(restored(path.join(folder, 'backups')), [1, 2]);
 });

@@ -16,6 +16,7 @@ from ._archive import (
     ArchiveStatus as ArchiveStatus,
     RestoreResult as RestoreResult,
     S3Options as S3Options,
+    forget_archive as forget_archive,
     list_archive as list_archive,
     open_archive as open_archive,
     restore_archive as restore_archive,

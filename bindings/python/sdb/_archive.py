@@ -11,7 +11,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple, Self
 
-from . import _native
+from . import _exit, _native
 from ._connection import Path
 from ._errors import Error, NotSupportedError, ProgrammingError
 from ._values import Duration, check_range, key_text, milliseconds, setting_ms
@@ -198,6 +198,9 @@ def open_archive(
         setting_ms(checkpoint_interval), setting_ms(retention),
         0 if backlog_bytes is None else check_range("backlog_bytes", backlog_bytes, 1),
     ), close_timeout)
+    if _exit.is_worker():
+        from multiprocessing.util import Finalize
+        Finalize(None, flush_archives, exitpriority=0)
     status = archive.status()
     try:
         if status.has_gap and status.role == "writer":
@@ -233,6 +236,14 @@ def restore_archive(
         url, os.fsencode(database), _s3_fields(s3), "" if key is None else key_text(key),
         until_commit, until_ms, partial, progress)
     return RestoreResult(commit, _time(ms), bool(ends_early))
+
+
+def forget_archive(database: Path, *, key: str | bytes | None = None) -> None:
+    """Let a closed database file take commits without the archive that it remembers.
+
+    A copy of an archived database needs this before its first write. The archive is not changed.
+    """
+    _native.archive_forget(os.fsencode(database), "" if key is None else key_text(key))
 
 
 def list_archive(location: Path, *, s3: S3Options | None = None) -> list[ArchiveGeneration]:

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from typing import Any, Literal, TypeAlias, TypeVar, overload
 
 from . import _cypher, _ddl, _errors, _frame_names, _frames, _native, _provisional, _removed
-from . import _services, _storage, _tasks
+from . import _exit, _services, _storage, _tasks
 from ._blob import Blob
 from ._assignable import Assignable
 from ._bucket import Bucket
@@ -82,6 +82,8 @@ class Connection(Defining):
         if not check_same_thread:
             self._turns.allow_threads()
         timeout_ms = int(min(max(timeout, 0) * 1000, 2**31 - 1))
+        if _exit.is_worker():
+            _native.expect_abrupt_exit()
         self._open(
             os.fsencode(database), uri, timeout_ms, check_same_thread, cached_statements,
             detect_types, native_types, -1 if file_access is None else bool(file_access), backend,
@@ -92,7 +94,6 @@ class Connection(Defining):
         try:
             if key is not None:
                 self._unlock(key)
-            _native.check_archive(self)
             if mmap_size:
                 _services.read(self, f"PRAGMA mmap_size = {mmap_size:d}")
             if dialect is not None and self.dialect != dialect:  # setting it is a write

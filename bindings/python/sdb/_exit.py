@@ -2,6 +2,7 @@
 """Starts the exit sequence of src/py_exit.c after the last atexit handler."""
 
 import atexit
+import sys
 import threading
 
 from . import _native
@@ -19,6 +20,12 @@ class _AfterHandlers:
     def __del__(self) -> None:
         if self.is_exiting:
             _native.begin_exit()
+
+
+def is_worker() -> bool:
+    """Whether multiprocessing has started this process, which it may end without atexit."""
+    process = sys.modules.get("multiprocessing.process")
+    return process is not None and process.parent_process() is not None
 
 
 def install() -> None:

@@ -12,6 +12,7 @@ PyMethodDef archive_functions[] = {{0}};
 #else
 
 #include <sdb/archive.h>
+#include <sdb/backup.h>
 #include <sdb/encryption.h>
 
 #include "sql-lite-frontend/sqlite3/bridge_archive.h"
@@ -159,6 +160,23 @@ static PyObject *archive_restore(PyObject *Py_UNUSED(self), PyObject *args)
                          (wide)result.log_ends_early);
 }
 
+static PyObject *archive_forget(PyObject *Py_UNUSED(self), PyObject *args)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_encryption_key *key = NULL;
+    const char *path, *key_text;
+    sdb_status status;
+
+    if (!PyArg_ParseTuple(args, "ys", &path, &key_text) ||
+        (*key_text &&
+         !check_status(sdb_encryption_key_from_text(key_text, strlen(key_text), &key))))
+        return NULL;
+    options.encryption_key = key;
+    WITHOUT_GIL(status = sdb_log_archive_forget(path, &options));
+    sdb_encryption_key_free(key);
+    return none_if(check_status(status));
+}
+
 static int append_generation(void *list, const sdb_archive_generation *g)
 {
     const PyGILState_STATE state = PyGILState_Ensure();
@@ -192,6 +210,7 @@ PyMethodDef archive_functions[] = {
     {"archive_checkpoint", archive_checkpoint, METH_O, NULL},
     {"archive_status", archive_status, METH_O, NULL},
     {"archive_restore", archive_restore, METH_VARARGS, NULL},
+    {"archive_forget", archive_forget, METH_VARARGS, NULL},
     {"archive_list", archive_list, METH_VARARGS, NULL},
     {0},
 };

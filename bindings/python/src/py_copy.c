@@ -107,23 +107,6 @@ static PyObject *backup_incremental(PyObject *Py_UNUSED(self), PyObject *args)
                          (unsigned long long)u.result.reused_bytes);
 }
 
-static PyObject *check_archive(PyObject *Py_UNUSED(self), PyObject *args)
-{
-    sdb_log_archive_info archive = {.size = sizeof archive};
-    sdb_status status = SDB_OK;
-    sdb_db *db = NULL;
-    Connection *c;
-
-    if (!PyArg_ParseTuple(args, "O&", as_connection, &c) || !connection_enter(c)) return NULL;
-    (void)sdb_sql_database(bridge_sql(c->db), 0, &db);
-    if (sqlite3_db_readonly(c->db, "main") == 0)
-        WITHOUT_GIL(status = sdb_log_archive_stat(db, &archive));
-    connection_leave(c);
-    const char *warning = status == SDB_OK ? archive.warning : sdb_errmsg();
-
-    return none_if(!*warning || PyErr_WarnFormat(PyExc_RuntimeWarning, 3, "%s", warning) == 0);
-}
-
 static PyObject *serialize(PyObject *Py_UNUSED(self), PyObject *args)
 {
     PyObject *result = NULL;
@@ -176,7 +159,6 @@ static PyObject *deserialize(PyObject *Py_UNUSED(self), PyObject *args)
 PyMethodDef copy_functions[] = {
     {"backup", backup, METH_VARARGS, NULL},
     {"backup_incremental", backup_incremental, METH_VARARGS, NULL},
-    {"check_archive", check_archive, METH_VARARGS, NULL},
     {"serialize", serialize, METH_VARARGS, NULL},
     {"deserialize", deserialize, METH_VARARGS, NULL},
     {0},

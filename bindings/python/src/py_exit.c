@@ -68,4 +68,14 @@ static PyObject *begin_exit(PyObject *Py_UNUSED(self), PyObject *Py_UNUSED(args)
     return none_if(ok);
 }
 
-PyMethodDef exit_functions[] = {{"begin_exit", begin_exit, METH_NOARGS, NULL}, {0}};
+static PyObject *expect_abrupt_exit(PyObject *Py_UNUSED(self), PyObject *Py_UNUSED(args))
+{
+    bridge_expect_abrupt_exit();
+    return Py_NewRef(Py_None);
+}
+
+PyMethodDef exit_functions[] = {
+    {"begin_exit", begin_exit, METH_NOARGS, NULL},
+    {"expect_abrupt_exit", expect_abrupt_exit, METH_NOARGS, NULL},
+    {0},
+};

@@ -102,11 +102,13 @@ class FolderTest(ArchiveCase):
             db.execute("INSERT INTO t VALUES (3)")
         self.assertEqual(self.restored(), [1, 2, 3])
 
-    def test_commits_without_the_archive_are_reported_and_repaired(self):
+    def test_commits_without_the_archive_are_refused_until_it_is_forgotten(self):
         with sdb.open_archive("app.sdb", "backups/app"):
             self.insert(1)
-        with self.assertWarnsRegex(RuntimeWarning, "not archived.*no process has that archive"):
+        with self.assertRaisesRegex(sdb.OperationalError, "archived.*no process has that archive"):
             self.insert(2)
+        sdb.forget_archive("app.sdb")
+        self.insert(2)
         with self.assertWarnsRegex(RuntimeWarning, "changed without its archive"):
             archive = self.open()
         self.assertTrue(archive.status().has_gap)

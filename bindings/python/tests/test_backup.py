@@ -20,7 +20,7 @@ class LogArchiveTest(DatabaseTest):
     def command(self, *arguments):
         subprocess.run([PROGRAM, *arguments], cwd=self.folder, check=True, capture_output=True)
 
-    def test_writer_uses_the_remembered_archive_and_a_copy_warns(self):
+    def test_writer_uses_the_remembered_archive_and_a_copy_is_refused(self):
         folder = pathlib.Path(self.folder)
         self.command("a.sdb", "--archive", "logs", "CREATE TABLE t(a)")
         self.command("backup", "a.sdb", "base.sdb")
@@ -30,9 +30,11 @@ class LogArchiveTest(DatabaseTest):
                 db.executescript("INSERT INTO t VALUES (7)")
         self.command("restore", "base.sdb", "restored.sdb", "--archive", "logs")
         shutil.move(folder / "restored.sdb", folder / "moved.sdb")
-        with self.assertWarnsRegex(RuntimeWarning, "not archived"):
-            db = sdb.connect(folder / "moved.sdb")
-        with contextlib.closing(db):
+        with contextlib.closing(sdb.connect(folder / "moved.sdb")) as db:
+            with self.assertRaisesRegex(sdb.OperationalError, "not be archived.*is a copy"):
+                db.execute("DELETE FROM t")
+                db.commit()
+            db.rollback()
             self.assertEqual(db.execute("SELECT a FROM t").fetchall(), [(7,)])
 
 

@@ -5,6 +5,8 @@ import gc
 import itertools
 import os
 import random
+import subprocess
+import sys
 import warnings
 import weakref
 from unittest import mock
@@ -15,6 +17,20 @@ from support import IS_FULL, DatabaseTest, has, in_threads, needs
 
 if has("resource"):
     import resource
+
+POOL_LOADER = """
+import multiprocessing, sys
+
+def load(path):
+    global db
+    import sdb
+    db = sdb.connect(path, no_log=True)
+    db.executescript("CREATE TABLE t(a); INSERT INTO t VALUES (7)")
+
+if __name__ == "__main__":
+    with multiprocessing.get_context(sys.argv[1]).Pool(1) as pool:
+        pool.apply(load, [sys.argv[2]])
+"""
 
 
 def fill(db):
@@ -107,6 +123,17 @@ class MisuseTest(DatabaseTest):
         asyncio.run(load())
         with contextlib.closing(sdb.connect(path)) as db:
             self.assertEqual(db.execute("SELECT count(*) FROM t").fetchall(), [(999,)])
+
+    @needs("resource")
+    def test_a_terminated_pool_worker_without_a_log_keeps_its_commits(self) -> None:
+        script = self.path + ".py"
+        with open(script, "w") as file:
+            file.write(POOL_LOADER)
+        for method in "fork", "spawn":
+            path = f"{self.path}.{method}"
+            subprocess.run([sys.executable, script, method, path], check=True)
+            with contextlib.closing(sdb.connect(path)) as db:
+                self.assertEqual(db.execute("SELECT a FROM t").fetchall(), [(7,)])
 
     def test_a_reader_ignores_no_log(self) -> None:
         path = self.path + ".other"

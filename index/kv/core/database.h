@@ -141,6 +141,7 @@ struct sdb_db {
     sdb_breaker *archive_breaker; /* for checkpoints in the background, if there is an archive */
     bool archive_is_behind;       /* the last try has failed; under checkpoint_lock */
     bool archive_is_adopted;      /* the caller gave none, but the file remembers it */
+    bool is_private_copy;         /* it commits without the archive that the file remembers */
     _Atomic bool owner_archives;  /* of a guest */
     struct log_shipper *shipper;  /* or NULL; constant */
     struct io *io;

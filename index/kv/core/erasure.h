@@ -114,7 +114,7 @@ void sdb__erasure_load(sdb_db *db);
 void sdb__erasure_assume_scrubbed(sdb_db *db);
 /* Withdraws the single requests of an engine. */
 SDB_MUST_USE sdb_status sdb__erasure_abandon(sdb_db *db);
-/* Before a guest's commit: tells a new owner of the users. */
+/* Before a guest's commit: tells a new owner of the users. SDB_INVALID: it cannot erase. */
 SDB_MUST_USE sdb_status sdb__erasure_before_guest_commit(sdb_db *db);
 /* After it: schedules the purge of the guest's models, which the owner may be unable to open. */
 void sdb__erasure_after_guest_commit(sdb_db *db);
@@ -152,6 +152,13 @@ void sdb__erasure_schedule_init(struct erasure_schedule *schedule);
 void sdb__erasure_schedule_done(struct erasure_schedule *schedule);
 /* Lets a thread run the automatic erasures. */
 void sdb__erasure_enable_thread(sdb_db *db);
+/*
+ * Whether the file says that an erasure is owed. It does not ask the owner, because that would make
+ * a guest take over from one that has gone.
+ */
+bool sdb__erasure_is_owed(sdb_db *db);
+/* Lets a guest complete the erasure of an owner that dies, if it has users or one is owed. */
+void sdb__erasure_watch_owner(sdb_db *db);
 /* Starts the wait for the next one. */
 void sdb__erasure_restart_clock(sdb_db *db, uint64_t duration_ns);
 /* Schedules one, after a commit or whatever else may have left something to erase. */

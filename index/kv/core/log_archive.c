@@ -4,11 +4,14 @@
  *
  * The superblock has the paths of the archive and of the database (struct archive_link). They are
  * stored when a log begins, so a read changes nothing. Only a file that is at the stored path uses
- * the archive by itself, which keeps copies out of it.
+ * the archive by itself, which keeps copies out of it. A handle that cannot use it does not commit.
+ *
+ * An archive with a URL needs a shipper, which has settings and credentials that the file lacks,
+ * and which fences the previous writer. So no handle starts one by itself.
  *
  * Releases up to 0.4.0 write those fields as zeros. NAME-archref has a copy of the superblock, from
  * which the next writer takes them back. It archives again, and a restore finds the gap.
- * Another database that takes the file's place learns from it that it is not archived.
+ * It also keeps another database that takes the file's place from committing without the archive.
  */
 #include "index/kv/core/log_archive.h"
 
@@ -27,6 +30,8 @@
 #include "index/kv/core/database.h"
 #include "index/kv/core/log_shipper.h"
 #include "index/kv/core/no_log.h"
+#include "index/kv/core/replicating.h"
+#include "index/kv/core/shipping_owner.h"
 #include "wal/wal_archive.h"
 
 /* ---- NAME-archref ------------------------------------------------------------------------- */
@@ -120,17 +125,20 @@ static bool is_writable_folder(struct io *io, const char *path)
     return status == SDB_OK || status == SDB_END;
 }
 
-/* Why a writer cannot use the link by itself, or NULL. */
-static const char *link_obstacle(sdb_db *db, const struct archive_link *link)
+static bool needs_shipper(const char *location)
 {
-    if (!link->database[0]) return "the file has been decrypted, recovered or replaced";
-    if (strcmp(link->database, db->real_path) != 0)
-        return "the file is a copy, or has been moved";
-    if (strncmp(link->location, "s3://", strlen("s3://")) == 0)
-        return "a writer must name an archive in S3";
-    if (is_folder_url(link->location)) return "no process has that archive open";
-    return is_writable_folder(db->io, link->location) ? NULL
-                                                      : "that directory is missing or not writable";
+    return is_folder_url(location) || strncmp(location, "s3://", strlen("s3://")) == 0;
+}
+
+/* False for a copy, which only remembers the archive of its original. */
+static bool is_own_link(const sdb_db *db, const struct archive_link *link)
+{
+    return link->location[0] && strcmp(link->database, db->real_path) == 0;
+}
+
+bool sdb__log_archive_is_unavailable(sdb_db *db)
+{
+    return db->archive_is_adopted && !is_writable_folder(db->io, db->archive);
 }
 
 sdb_status sdb__log_archive_adopt(sdb_db *db)
@@ -141,10 +149,10 @@ sdb_status sdb__log_archive_adopt(sdb_db *db)
     if (db->archive || (db->options.flags & SDB_OPEN_READONLY) || MUTANT(archive_not_remembered))
         return SDB_OK;
     TRY(find_link(db, superblock, &link));
-    if (db_skips_log(db) && link.location[0] && strcmp(link.database, db->real_path) == 0)
+    if (db_skips_log(db) && is_own_link(db, &link))
         return FAIL(SDB_INVALID, "%s cannot be opened without a log, because it archives its log "
                     "in %.400s: run 'sdb archive forget' first", db->path, link.location);
-    if (!link.location[0] || link_obstacle(db, &link)) return SDB_OK;
+    if (!is_own_link(db, &link) || needs_shipper(link.location)) return SDB_OK;
     db->archive = sdb__mem_strdup(db->allocator, link.location);
     db->archive_is_adopted = db->archive != NULL;
     return db->archive ? SDB_OK : SDB_NOMEM;
@@ -175,42 +183,104 @@ sdb_status sdb__log_archive_find_own_in(sdb_db *db, const struct superblock *sup
 
     if (!db->readonly && location_in_use(db)) return SDB_OK;
     TRY(find_link(db, superblock, &link));
-    return link.location[0] && strcmp(link.database, db->real_path) == 0 ? SDB_OK : SDB_END;
+    return is_own_link(db, &link) ? SDB_OK : SDB_END;
+}
+
+/* Whether the log of a handle without an archive of its own is kept for a shipper that runs. */
+static bool reaches_shipper(sdb_db *db)
+{
+    if (db->readonly) return false;
+    return db->guest ? db->owner_archives : db->archive && sdb__shipping_is_elsewhere(db);
+}
+
+/* Why commits would not reach the remembered archive, and what to do about it; or NULL. */
+static const char *find_obstacle(sdb_db *db, const struct archive_link *link)
+{
+    const bool is_shipped = needs_shipper(link->location);
+
+    if (is_shipped && reaches_shipper(db)) return NULL;
+    if (!link->database[0])
+        return "the file has been decrypted, recovered or replaced: write once with --archive and "
+               "make a new backup";
+    if (!is_own_link(db, link))
+        return "the file is a copy, or has been moved: if it is the real database now, name its "
+               "archive (--archive) and make a new backup";
+    if (is_shipped)
+        return "no process has that archive open: open it first (--archive URL, open_archive or "
+               "openArchive)";
+    if (!is_writable_folder(db->io, link->location))
+        return "that directory is missing or not writable: repair it";
+    return db->readonly || (db->guest ? db->owner_archives : db->archive != NULL)
+               ? NULL : "the file was opened without it: open the file again";
 }
 
 sdb_status sdb__log_archive_describe(sdb_db *db, const struct superblock *superblock,
                                      sdb_log_archive_info *out_info)
 {
-    const char *in_use = db->readonly ? NULL : location_in_use(db), *obstacle = NULL;
+    const char *named = db->readonly || db->archive_is_adopted ? NULL : location_in_use(db);
     struct archive_link link;
 
     *out_info = (sdb_log_archive_info){.size = sizeof *out_info};
     /* A guest's commits go to the archive of the owner's log. */
-    if (in_use && db->guest && superblock->log_id && superblock->archive.location[0])
-        in_use = superblock->archive.location;
-    if (in_use) {
-        (void)snprintf(out_info->location, sizeof out_info->location, "%s", in_use);
-        if (!fits_link(db, in_use))
+    if (named && db->guest && superblock->log_id && superblock->archive.location[0])
+        named = superblock->archive.location;
+    if (named) {
+        (void)snprintf(out_info->location, sizeof out_info->location, "%s", named);
+        if (!fits_link(db, named))
             (void)snprintf(out_info->warning, sizeof out_info->warning, "the database cannot "
-                           "remember its archive, because a path is longer than %d bytes: every "
-                           "writer must name it", ARCHIVE_LINK_PATH_BYTES - 1);
+                           "remember its archive, because a path is longer than %d bytes: use "
+                           "shorter paths", ARCHIVE_LINK_PATH_BYTES - 1);
         return SDB_OK;
     }
     TRY(find_link(db, superblock, &link));
     if (!link.location[0]) return SDB_OK;
     (void)snprintf(out_info->location, sizeof out_info->location, "%s", link.location);
-    if (db->readonly || (db->guest ? !db->owner_archives : !db->archive)) {
-        obstacle = link_obstacle(db, &link);
-        if (!obstacle && !db->readonly) obstacle = "the file was opened without it";
-    }
+    const char *obstacle = find_obstacle(db, &link);
+
     if (obstacle)
-        (void)snprintf(out_info->warning, sizeof out_info->warning, "commits to %.400s are not "
-                       "archived in %.400s, because %s: %s, or run 'sdb archive forget'", db->path,
-                       link.location, obstacle,
-                       is_folder_url(link.location)
-                           ? "open an archive before the database"
-                           : "name an archive (--archive) and make a new backup");
+        (void)snprintf(out_info->warning, sizeof out_info->warning, "commits to %.120s "
+                       NOT_ARCHIVED_TEXT " %.120s, because %s; or run 'sdb archive forget' on the "
+                       "file to stop archiving it", db->path, link.location, obstacle);
     return SDB_OK;
+}
+
+static APART sdb_status refuse_if_unarchived(sdb_db *db, const struct superblock *superblock)
+{
+    sdb_log_archive_info info;
+
+    TRY(sdb__log_archive_describe(db, superblock, &info));
+    return info.warning[0] ? FAIL(SDB_READONLY, "%s", info.warning) : SDB_OK;
+}
+
+sdb_status sdb__log_archive_admit(sdb_db *db)
+{
+    /* A follower only repeats the commits of a primary or a cluster, which archives them. */
+    if (db->is_private_copy || (db_is_follower(db) && !db->archive)) return SDB_OK;
+    return refuse_if_unarchived(db, sdb__pager_superblock(db->pager));
+}
+
+void sdb__log_archive_ignore(sdb_db *db)
+{
+    db->is_private_copy = true;
+    if (!sdb__log_archive_is_unavailable(db)) return;
+    sdb__mem_free(db->allocator, db->archive); /* so that recovery does not wait for it */
+    db->archive = NULL;
+    db->archive_is_adopted = false;
+}
+
+static APART sdb_status refuse_without_shipper(sdb_db *db)
+{
+    struct superblock superblock;
+
+    sdb__pager_pin(db->pager, &superblock);
+    sdb__pager_unpin(db->pager);
+    return refuse_if_unarchived(db, &superblock);
+}
+
+sdb_status sdb__log_archive_check_shipper(sdb_db *db)
+{
+    if (!db->archive || location_in_use(db) || sdb__shipping_is_elsewhere(db)) return SDB_OK;
+    return refuse_without_shipper(db);
 }
 
 static APART void set_link(sdb_db *db, const char *location)
@@ -225,14 +295,35 @@ static APART void set_link(sdb_db *db, const char *location)
 static sdb_status store_link(sdb_db *db)
 {
     const char *location = location_in_use(db);
-    sdb_log_archive_info info;
 
-    if (location && fits_link(db, location)) {
-        set_link(db, location);
-        return write_reference(db);
-    }
-    TRY(sdb__log_archive_describe(db, sdb__pager_superblock(db->pager), &info));
-    return info.warning[0] ? FAIL(SDB_INVALID, "%s", info.warning) : SDB_OK;
+    if (!location || !fits_link(db, location)) return SDB_OK;
+    set_link(db, location);
+    return write_reference(db);
+}
+
+static sdb_status store_link_durably(sdb_db *db)
+{
+    const struct archive_link *link = &sdb__pager_superblock(db->pager)->archive;
+
+    TRY(sdb__db_alive(db));
+    TRY(sdb__log_archive_admit(db));
+    if (is_own_link(db, link) && strcmp(link->location, location_in_use(db)) == 0) return SDB_OK;
+    TRY(store_link(db));
+    const sdb_status status = sdb__pager_store_archive(db->pager);
+
+    return status == SDB_IO ? sdb__db_kill(db, status) : status;
+}
+
+sdb_status sdb__log_archive_store(sdb_db *db)
+{
+    assert(location_in_use(db));
+    (void)pthread_mutex_lock(&db->checkpoint_lock);
+    (void)pthread_mutex_lock(&db->commit_lock);
+    const sdb_status status = store_link_durably(db);
+
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    return status;
 }
 
 static APART sdb_status find_succession(sdb_db *db, enum wal_succession *out_succession)
@@ -302,16 +393,37 @@ void sdb__log_archive_prepare_trim(sdb_db *db)
     sdb__wal_archive_state(atomic_load(&db->wal), &statement);
 }
 
-sdb_status sdb__log_archive_end(sdb_db *db, const char *folder, uint64_t log_id, uint64_t end_lsn)
+static sdb_status archive_rest(sdb_db *db, const char *folder, uint64_t log_id, uint64_t end_lsn,
+                               const char *archive)
 {
-    if (!db->archive || !log_id || log_is_shipped(db->shipper, end_lsn)) return SDB_OK;
     const struct wal_statement statement = make_statement(db);
     struct wal_identity identity = {.log_id = log_id};
 
     memcpy(identity.database_id, sdb__pager_superblock(db->pager)->database_id,
            sizeof identity.database_id);
-    return sdb__wal_archive_rest(db->io, db->allocator, folder, &identity, end_lsn, db->archive,
+    return sdb__wal_archive_rest(db->io, db->allocator, folder, &identity, end_lsn, archive,
                                  has_own_archive(db) ? &statement : NULL);
+}
+
+/* The log of a shipper that has crashed may have commits that only its successor can upload. */
+static APART sdb_status keep_for_shipper(sdb_db *db, const char *folder, uint64_t log_id,
+                                         uint64_t end_lsn)
+{
+    char backlog[ARCHIVE_LINK_PATH_BYTES + sizeof SHIPPER_FOLDER_SUFFIX];
+    struct archive_link link;
+
+    TRY(find_link(db, sdb__pager_superblock(db->pager), &link));
+    if (!is_own_link(db, &link) || !needs_shipper(link.location) || db->replication_keyspace)
+        return SDB_OK;
+    (void)snprintf(backlog, sizeof backlog, "%s" SHIPPER_FOLDER_SUFFIX, link.database);
+    return archive_rest(db, folder, log_id, end_lsn, backlog);
+}
+
+sdb_status sdb__log_archive_end(sdb_db *db, const char *folder, uint64_t log_id, uint64_t end_lsn)
+{
+    if (!log_id || log_is_shipped(db->shipper, end_lsn)) return SDB_OK;
+    return db->archive ? archive_rest(db, folder, log_id, end_lsn, db->archive)
+                       : keep_for_shipper(db, folder, log_id, end_lsn);
 }
 
 sdb_status sdb__log_archive_close(sdb_db *db)

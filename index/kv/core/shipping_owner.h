@@ -32,6 +32,8 @@ SDB_MUST_USE sdb_status sdb__shipping_elect(sdb_db *handle);
 SDB_MUST_USE sdb_status sdb__shipping_stand_by(sdb_db *handle);
 /* Whether another handle has done that. */
 bool sdb__shipping_has_standby(sdb_db *handle);
+/* Whether another handle ships the log of this owner, or stands by to do so. */
+bool sdb__shipping_is_elsewhere(const sdb_db *owner);
 /* A standby's request for an upload, which lasts until it is withdrawn. */
 void sdb__shipping_ask_to_hurry(sdb_db *handle, bool asks);
 bool sdb__shipping_must_hurry(sdb_db *handle);

@@ -42,4 +42,7 @@ bool sdb__txn_bypasses_owner(const sdb_txn *txn);
 void sdb__prepared_each_claim(const sdb_db *db, const struct write_set *writes,
                               void (*fn)(const sdb_keyspace *keyspace));
 
+/* Whether the file of a guest has an owner now, which may be the guest's own engine. */
+bool sdb__guest_has_owner(sdb_db *db);
+
 #endif

@@ -59,6 +59,7 @@ sdb_status sdb_log_archive_forget(const char *path, const sdb_options *options)
     TRY(sdb__options_fill(options, &alone));
     alone.flags = (alone.flags & SDB_OPEN_DISCARD_LOG) | SDB_OPEN_MUST_EXIST | SDB_OPEN_NO_THREADS;
     TRY(sdb_open(path, &alone, &db));
+    sdb__log_archive_ignore(db);
     sdb_status status = db_is_deferred(db) ? sdb__recover_store(db) : SDB_OK;
 
     if (status == SDB_OK) status = sdb__log_archive_clear(db);

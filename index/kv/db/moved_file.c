@@ -79,6 +79,12 @@ sdb_status sdb_release_path(sdb_db *db)
     return sdb__wal_remove(db->io, db->wal_folder);
 }
 
+/* The engine of a guest that has taken over must not serve a new connection from its cache. */
+static void check_hosted_engine(sdb_db *engine, const sdb_db *db)
+{
+    if (sdb__db_check_file(engine) != SDB_OK) (void)sdb__guest_fail_history(db->guest);
+}
+
 int sdb_is_overwritten(sdb_db *db)
 {
     struct guest *guest;
@@ -87,6 +93,7 @@ int sdb_is_overwritten(sdb_db *db)
     if (!db || db->inherited || db->is_memory) return 0;
     guest = db->host ? db->host->standby : db->guest;
     sdb__status_aside_begin();
+    if (db->guest) sdb__guest_visit_engine(db, check_hosted_engine);
     is_overwritten = sdb__db_check_file(db) != SDB_OK ||
                      (guest && sdb__guest_check_history(guest) != SDB_OK);
     sdb__status_aside_end();

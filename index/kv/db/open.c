@@ -240,6 +240,7 @@ sdb_status sdb__db_begin_unstored(sdb_db *db, const struct superblock *first)
 {
     int64_t holder;
 
+    sdb__log_archive_ignore(db);
     TRY(resolve_paths(db));
     TRY(sdb__io_open(db->io, db->real_path, IO_OPEN_WRITE | IO_OPEN_CREATE | IO_OPEN_NEW,
                      &db->file));
@@ -349,7 +350,10 @@ static sdb_status open_database(sdb_db *db)
         return SDB_NOMEM;
     TRY(sdb__log_archive_adopt(db));
     if (is_lazy) return sdb__history_open(db);
-    if (superblock->log_is_optional && !sdb__pager_is_lame(db->pager) &&
+    const bool must_keep_log = log_id && sdb__log_archive_is_unavailable(db);
+
+    if (must_keep_log && !db->recovers_in_memory) return SDB_END;
+    if (superblock->log_is_optional && !sdb__pager_is_lame(db->pager) && !must_keep_log &&
         (!db->archive || db->archive_is_adopted) && !sdb__streams_exist(db) &&
         !sdb__board_needs_log(db))
         TRY(ignore_hidden_log(db, log_id));
@@ -456,6 +460,7 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
     sdb_status status = open_file(db, in_memory);
 
     if (status == SDB_OK && db->guest) {
+        sdb__erasure_watch_owner(db);
         *out_db = db;
         return SDB_OK;
     }

@@ -4,6 +4,7 @@
 #include <sdb/share.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/database.h"
 
 #define IMAGE_PATH "/image"
@@ -36,6 +37,7 @@ sdb_status sdb_open_image(sdb_slice image, const sdb_options *options, sdb_db **
     sdb_status status = write_image(io, image);
 
     if (status == SDB_OK) status = sdb__db_open(io, IMAGE_PATH, options, out_db);
+    if (status == SDB_OK) sdb__log_archive_ignore(*out_db);
     if (status == SDB_OK) (*out_db)->owns_io = true;
     else sdb__io_free(io);
     return status;

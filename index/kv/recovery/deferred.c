@@ -5,7 +5,7 @@
  * If recovery cannot write, sdb_open repeats it on an overlay of the file (engine/io/overlay.h) and
  * leaves the file and the log as they are. The handle then reads normally. A read-only handle stays
  * that way. A writable one is *deferred*: each change first tries to store the overlay, and fails
- * with SDB_FULL while there is no room.
+ * with SDB_FULL while there is no room. Recovery also waits so for a log archive that is missing.
  *
  * The overlay holds exactly one checkpoint, since it is sealed afterwards. Apart from the
  * superblocks, that checkpoint uses only blocks that are free in the file's newest checkpoint. It
@@ -20,6 +20,7 @@
 #include "engine/io/overlay.h"
 #include "engine/pager/pager_context.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/log_archive.h"
 
 static_assert((int)SUPERBLOCK_SIZE == (int)OVERLAY_BLOCK, "a superblock is flushed on its own");
 
@@ -33,6 +34,7 @@ static sdb_status store_locked(sdb_db *db)
     const uint64_t newest = db->old_log.superblock_slot;
 
     if (!db_is_deferred(db)) return SDB_OK;
+    if (sdb__log_archive_is_unavailable(db)) TRY(sdb__log_archive_admit(db));
     TRY(sdb__recover_archive(db));
     /* Until the newest superblock is durable, the one before it still needs its blocks. */
     TRY(sdb__overlay_confirm(db->file, newest * SUPERBLOCK_SIZE));

@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "engine/pager/archive_mark.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/dict.h"
 #include "index/kv/extras/unlogged_copy.h"
@@ -243,7 +244,7 @@ static sdb_status forget_replication(struct salvage_copy *c)
         "the replication position: the new database is not a cluster member or a replica"});
 }
 
-/* The copy has a new id, so its writers are warned until one names the archive again. */
+/* The copy has a new id, so it takes no commit until a writer names the archive again. */
 static void inherit_archive(struct salvage_copy *c)
 {
     struct archive_link link = c->s->superblock.archive;
@@ -281,6 +282,7 @@ static sdb_status copy_once(struct salvage_copy *c, struct io *io, const char *p
 
     options.page_size = c->s->superblock.page_size;
     TRY(sdb__db_open(io, path, &options, &c->db));
+    sdb__log_archive_ignore(c->db);
     sdb__writes_init(&c->writes, options.allocator, false);
     status = fill_database(c);
     sdb__writes_done(&c->writes);

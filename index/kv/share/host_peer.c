@@ -213,6 +213,10 @@ static void *run_peer(void *context)
     (void)pthread_mutex_lock(&host->mutex);
     code = find_session(peer, &session);
     (void)pthread_mutex_unlock(&host->mutex);
+    /* The owner of an overwritten file resigns, and the guest then opens the file itself. */
+    if (code == WELCOME_OK && peer->hello.kind == HELLO_OPEN &&
+        sdb__db_check_file(host->db) != SDB_OK)
+        code = WELCOME_AGAIN;
     if (code != WELCOME_OK)
         sdb__peer_refuse(peer, code, -1);
     else if (send_welcome(peer))

@@ -95,20 +95,22 @@ bool sdb__shipping_must_hurry(sdb_db *handle)
     return is_locked_elsewhere(handle, LOCKS_HURRY, 0);
 }
 
-static bool is_shipped_elsewhere(const struct host *host)
+bool sdb__shipping_is_elsewhere(const sdb_db *owner)
 {
-    const uint64_t shipper = host->board ? host->board->shipper : 0;
+    const struct host *host = owner->host;
 
-    return host->board &&
-           ((shipper && sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_ALIVE, shipper)) ||
-            sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_STANDBY, 0));
+    if (!host || !host->board) return false;
+    const uint64_t shipper = host->board->shipper;
+
+    return (shipper && sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_ALIVE, shipper)) ||
+           sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_STANDBY, 0);
 }
 
 sdb_status sdb__share_archive_for_shipper(sdb_db *db)
 {
     const size_t size = strlen(db->real_path);
 
-    if (db->archive || MUTANT(stopped_shippers_log_dropped) || !is_shipped_elsewhere(db->host))
+    if (db->archive || MUTANT(stopped_shippers_log_dropped) || !sdb__shipping_is_elsewhere(db))
         return SDB_OK;
     db->archive = sdb__mem_alloc(db->allocator, size + sizeof SHIPPER_FOLDER_SUFFIX);
     if (!db->archive) return SDB_NOMEM;

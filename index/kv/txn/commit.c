@@ -118,6 +118,7 @@
 #include "engine/pager/extent_batch.h"
 #include "engine/pager/file_check.h"
 #include "index/kv/core/latest_commit.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/no_log.h"
 #include "index/kv/core/optional_log.h"
@@ -151,16 +152,32 @@ static inline sdb_durability durability_of(const struct commit *c)
                                                             : c->options->durability;
 }
 
-/*
- * A later open of the path would not find a commit in a file that has been overwritten or replaced.
- * One that was only deleted stays writable, since programs use such files as temporary storage.
- */
-static APART sdb_status check_file(sdb_db *db)
+static sdb_status check_contents(sdb_db *db)
 {
-    TRY(sdb__io_is_direct(db->file) ? sdb__pager_check_file_if_due(db->pager)
-                                    : sdb__pager_check_file(db->pager));
-    if (!sdb__pager_file_is_replaced(db->pager)) return SDB_OK;
-    return FAIL(SDB_READONLY, "%s was deleted or replaced while it was open", db->path);
+    return sdb__io_is_direct(db->file) ? sdb__pager_check_file_if_due(db->pager)
+                                       : sdb__pager_check_file(db->pager);
+}
+
+static APART sdb_status check_file_and_archive(sdb_db *db)
+{
+    TRY(check_contents(db));
+    sdb__pager_check_path(db->pager);
+    TRY(sdb__log_archive_check_shipper(db));
+    db->file_checked_ms = db->commit_ms;
+    return SDB_OK;
+}
+
+/*
+ * A later open of the path would not find a commit in a file that has been overwritten, replaced or
+ * deleted. Commits in quick succession share one check, so that they need no system call.
+ */
+static sdb_status check_destination(sdb_db *db, bool is_full)
+{
+    if (db->commit_ms != db->file_checked_ms) TRY(check_file_and_archive(db));
+    else if (!is_full || sdb__io_is_direct(db->file)) sdb__pager_check_links_after_pause(db->pager);
+    if (!sdb__pager_has_lost_path(db->pager)) return SDB_OK;
+    return FAIL(SDB_READONLY, "%s was deleted or replaced while it was open: read the data that "
+                "you still need from this handle, and open the path again", db->path);
 }
 
 /* ---- admit -------------------------------------------------------------------------------- */
@@ -297,7 +314,7 @@ static sdb_status admit(struct pipeline *p)
     TRY(sdb__commit_admit(db));
     if (atomic_load_explicit(&db->is_disk_full, memory_order_relaxed) && writes)
         TRY(as_write_failure(sdb__db_admit_on_full_disk(db, writes)));
-    if (durability_of(p->commit) == SDB_DURABILITY_FULL && !db->is_memory) TRY(check_file(db));
+    if (durability_of(p->commit) == SDB_DURABILITY_FULL && !db->is_memory) TRY(check_contents(db));
     if (!writes) return SDB_OK;
     if (writes->count > QUIET_MOST && !db->shared && sdb__share_has_others(db))
         db_expect_readers(db);
@@ -325,10 +342,7 @@ static sdb_status validate(struct pipeline *p)
 
     TRY(db_may_commit(db));
     TRY(sdb__commit_set_time(db, writes));
-    if (db->commit_ms != db->file_checked_ms) {
-        TRY(check_file(db));
-        db->file_checked_ms = db->commit_ms;
-    }
+    TRY(check_destination(db, durability_of(c) == SDB_DURABILITY_FULL));
     TRY(c->kind->validate(c));
     add_set(body, c->catalog);
     add_set(body, writes);

@@ -40,6 +40,7 @@ static sdb_status begin_log_locked(sdb_db *db)
         return FAIL(db->options.flags & SDB_OPEN_SQLITE_NAMES ? SDB_READONLY : SDB_BUSY,
                     "%s was renamed, deleted or replaced, and the log at its path belongs to "
                     "another database", db->path);
+    TRY(sdb__log_archive_admit(db));
     status = sdb__history_begin_pending(db);
     if (status != SDB_OK) return status == SDB_IO ? sdb__db_kill(db, status) : status;
     options.first_lsn = db->lsn;
@@ -73,6 +74,7 @@ static sdb_status begin_unlogged_locked(sdb_db *db)
     assert(!db->host && !db->archive && !db->log_id);
     if (atomic_load(&db->is_unlogged)) return SDB_OK;
     TRY(db_may_commit(db));
+    TRY(sdb__log_archive_admit(db));
     /* After a torn superblock, an open would replay an old log that a power failure restored. */
     sdb_status status =
         MUTANT(old_log_outlives_unlogged) ? SDB_OK : sdb__io_parent_sync(db->io, db->real_path);

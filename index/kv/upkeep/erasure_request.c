@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/pager_erase.h"
 #include "engine/pager/superblock.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/no_log.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
@@ -100,10 +101,17 @@ static bool passes_log_on(sdb_db *db)
 static sdb_status refuse_if_unerasable(sdb_db *db)
 {
     ASSERT_HELD(&db->commit_lock);
-    if (!passes_log_on(db) && !db->dict_count && !db->training) return SDB_OK;
+    const sdb_status archived = sdb__log_archive_find_own_in(db, sdb__pager_superblock(db->pager));
+    const bool keeps_log = archived == SDB_OK || passes_log_on(db);
+
+    if (archived < SDB_OK) return archived;
+    if (!keeps_log && !db->dict_count && !db->training) return SDB_OK;
     return FAIL(SDB_INVALID, "secure_delete cannot erase deleted data from %s, because it %s",
-                db->path, passes_log_on(db) ? "is replicated or archives its log"
-                                            : "has a trained compression dictionary");
+                db->path,
+                keeps_log ? "is replicated or archives its log: stop that first (sdb archive "
+                            "forget), or use VACUUM, which erases only the file"
+                          : "has a trained compression dictionary: dump it and load the dump "
+                            "into a new file");
 }
 
 /* SDB_END: a single request is useless, since it would only duplicate what snapshots hold. */
@@ -179,6 +187,7 @@ sdb_status sdb__erasure_acquire(sdb_db *db)
         status = db_is_guest(db) ? ask_owner(db, RUN_NOTHING, &unused) : turn_on(db, FOR_USER);
     if (status != SDB_OK) db->erasure.users--;
     else if (db->guest && !db->erasure.schedule.ended_ns) sdb__erasure_restart_clock(db, 0);
+    if (status == SDB_OK && db->guest) sdb__erasure_watch_owner(db);
     return status;
 }
 
@@ -193,14 +202,9 @@ sdb_status sdb__erasure_before_guest_commit(sdb_db *db)
     enum erasure_delay unused;
 
     if (!db->erasure.users) return SDB_OK;
-    const uint64_t epoch = sdb__share_epoch(db);
-
+    if (db->erasure.requested_epoch != sdb__share_epoch(db))
+        TRY(ask_owner(db, RUN_NOTHING, &unused));
     db->erasure.has_commits = true;
-    if (db->erasure.requested_epoch == epoch) return SDB_OK;
-    const sdb_status status = ask_owner(db, RUN_NOTHING, &unused);
-
-    if (status != SDB_INVALID) return status;
-    db->erasure.requested_epoch = epoch; /* the next checkpoint reports it */
     return SDB_OK;
 }
 
@@ -433,16 +437,6 @@ static sdb_status erase_pending_as_owner(sdb_db *db, enum erasure_delay *delay)
     return has_remains(db) ? erase_as_owner(db, RUN_PENDING, delay) : SDB_OK;
 }
 
-/* Reads the file, because asking would make the guest take over from an owner that has gone. */
-static bool is_on_in_owner(sdb_db *db)
-{
-    struct superblock_pair pair;
-    sdb_status status;
-
-    ASIDE(status = sdb__superblock_look(db->io, db->file, &pair));
-    return status == SDB_OK && pair.slot[pair.newest].owes_erasure;
-}
-
 sdb_status sdb__erasure_run_pending(sdb_db *db)
 {
     enum erasure_delay delay = DELAY_NONE;
@@ -452,7 +446,7 @@ sdb_status sdb__erasure_run_pending(sdb_db *db)
     const sdb_status status = db_reads_as_guest(db) ? SDB_END : erase_pending_as_owner(db, &delay);
 
     if (status != SDB_END) return status;
-    if (!(db->erasure.users ? db->erasure.has_commits : is_on_in_owner(db))) return SDB_OK;
+    if (!(db->erasure.users ? db->erasure.has_commits : sdb__erasure_is_owed(db))) return SDB_OK;
     return erase_as_guest(db, RUN_PENDING, &delay);
 }
 
@@ -604,6 +598,12 @@ sdb_status sdb__erasure_report(sdb_db *db, enum erasure_delay delay)
 
 /* ---- closing ------------------------------------------------------------------------------ */
 
+/* A file that takes no commits, such as a copy that remembers an archive, must still close. */
+static bool can_wait(sdb_status status)
+{
+    return status == SDB_BUSY || status == SDB_READONLY;
+}
+
 /* What cannot be erased now stays owed, and the next open for writing takes it over. */
 sdb_status sdb__erasure_begin_close(sdb_db *db)
 {
@@ -613,7 +613,7 @@ sdb_status sdb__erasure_begin_close(sdb_db *db)
     if (!sdb__erasure_is_due_at_close(db) || atomic_load(&db->dead)) return SDB_OK;
     if (db_is_guest(db)) {
         status = erase_as_guest(db, RUN_PENDING, &delay);
-        return status == SDB_BUSY ? SDB_OK : status;
+        return can_wait(status) ? SDB_OK : status;
     }
     (void)pthread_mutex_lock(&db->erasure.schedule.lock);
     status = sdb__erasure_purge_models(db, &delay);
@@ -627,7 +627,7 @@ sdb_status sdb__erasure_begin_close(sdb_db *db)
     db->erasure.is_closing = true;
     db->erasure.close_is_late = status != SDB_OK || delay != DELAY_NONE;
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
-    return status == SDB_BUSY ? SDB_OK : status;
+    return can_wait(status) ? SDB_OK : status;
 }
 
 sdb_status sdb__erasure_end_close(sdb_db *db)

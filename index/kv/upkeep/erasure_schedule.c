@@ -8,17 +8,20 @@
  *
  * A thread runs it, or without threads the end of a transaction. A guest has a schedule too, while
  * it has users and open models, because its owner may be a program that cannot open those.
+ * The thread of a guest also looks for an owner that has died before its erasure.
  */
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/superblock.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/no_log.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/takeover.h"
 
 #define INTERVAL_MS TUNABLE("erasure_interval_ms", 5000, 20)
 #define LOG_BYTES TUNABLE("erasure_log_bytes", 64 << 20, 4096)
-enum { REST_FACTOR = 10, POLL_MS = 100 };
+enum { REST_FACTOR = 10, POLL_MS = 100, WATCHES_PER_INTERVAL = 5 };
 
 void sdb__erasure_schedule_init(struct erasure_schedule *schedule)
 {
@@ -83,6 +86,23 @@ static void erase_if_due(sdb_db *db)
     (void)pthread_mutex_unlock(&s->lock);
 }
 
+bool sdb__erasure_is_owed(sdb_db *db)
+{
+    struct superblock_pair pair;
+    sdb_status status;
+
+    ASIDE(status = sdb__superblock_look(db->io, db->file, &pair));
+    return status == SDB_OK && pair.slot[pair.newest].owes_erasure;
+}
+
+/* Returns whether the guest must look again. Its erasure then takes the file over. */
+static bool look_for_dead_owner(sdb_db *db)
+{
+    if (!sdb__guest_has_owner(db) && sdb__erasure_is_owed(db) && !MUTANT(idle_guest_leaves_erasure))
+        db->erasure.schedule.has_work = true;
+    return db->erasure.users || sdb__erasure_is_owed(db);
+}
+
 static sdb_status run_erasure_round(void *context, bool woken)
 {
     sdb_db *db = context;
@@ -90,11 +110,15 @@ static sdb_status run_erasure_round(void *context, bool woken)
 
     (void)woken;
     if (atomic_load(&db->dead) || (!db->guest && sdb__share_is_deposed(db))) return SDB_OK;
+    const bool is_watching = db->guest && look_for_dead_owner(db);
+
     erase_if_due(db);
     if (s->has_work) {
         const uint64_t left_ms = wait_ns(db) / SDB_MS_NS;
 
         sdb__worker_repeat(&s->worker, left_ms ? left_ms : POLL_MS);
+    } else if (is_watching) {
+        sdb__worker_repeat(&s->worker, (uint64_t)INTERVAL_MS / WATCHES_PER_INTERVAL);
     }
     return SDB_OK;
 }
@@ -119,12 +143,22 @@ void sdb__erasure_schedule(sdb_db *db)
     if (db->has_workers) (void)sdb__worker_arm(&s->worker);
 }
 
+void sdb__erasure_watch_owner(sdb_db *db)
+{
+    assert(db->guest);
+    if (db->readonly || (db->options.flags & SDB_OPEN_NO_THREADS) ||
+        !(db->erasure.users || sdb__erasure_is_owed(db)))
+        return;
+    sdb__erasure_enable_thread(db);
+    (void)sdb__worker_arm(&db->erasure.schedule.worker);
+}
+
 void sdb__erasure_after_guest_commit(sdb_db *db)
 {
-    if (!db->erasure.users || !db->maintenance.attachments || maintenance_in_step(&db->maintenance))
-        return;
-    db->erasure.schedule.has_work = true;
-    if (!(db->options.flags & SDB_OPEN_NO_THREADS)) sdb__erasure_enable_thread(db);
+    if (!db->erasure.users || maintenance_in_step(&db->maintenance)) return;
+    if (db->maintenance.attachments) db->erasure.schedule.has_work = true;
+    if (db->erasure.schedule.has_work || !db->erasure.schedule.worker.running)
+        sdb__erasure_watch_owner(db);
 }
 
 void sdb__erasure_run_if_due(sdb_db *db, bool has_written)

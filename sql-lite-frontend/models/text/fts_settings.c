@@ -80,8 +80,8 @@ sdb_status sdb__fts_apply_secure_delete(struct fts_table *table)
     status = read_setting(table, instance->txn, "secure-delete", &table->scratch, &text);
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     if (strcmp(text, "0") == 0) return SDB_OK;
-    TRY(sdb__secure_delete_set(instance->sql, instance->database, SECURE_DELETE_ON));
-    if (database->secure_delete) return SDB_OK;
+    status = sdb__secure_delete_set(instance->sql, instance->database, SECURE_DELETE_ON);
+    if (status != SDB_INVALID) return status;
     return FAIL(SDB_INVALID, "'secure-delete' of table \"%s\" needs PRAGMA secure_delete, which "
                 "this database does not support; set 'secure-delete' to 0", instance->name);
 }

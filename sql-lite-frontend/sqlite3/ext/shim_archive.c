@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* shim_archive.c: handles that have an archive. See bridge_archive.h. */
-#include <sdb/backup.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,15 +7,6 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/sqlite3/bridge_archive.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
-
-void shim_log_if_unarchived(sdb_db *db)
-{
-    sdb_log_archive_info archive = {.size = sizeof archive};
-    const sdb_status status = sdb_log_archive_stat(db, &archive);
-
-    if (status != SDB_OK || archive.warning[0])
-        sqlite3_log(SQLITE_WARNING, "%s", status == SDB_OK ? archive.warning : sdb_errmsg());
-}
 
 sdb_status shim_open_archived(const struct place *place, const char *path,
                               const sdb_options *options, sdb_db **out)

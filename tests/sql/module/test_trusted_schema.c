@@ -381,8 +381,7 @@ END_TEST
 
 START_TEST(a_safety_pragma_that_is_not_obeyed_warns)
 {
-    static const char *const ignored[] = {"PRAGMA hard_heap_limit = 1000000",
-                                          "PRAGMA journal_size_limit = 0",
+    static const char *const ignored[] = {"PRAGMA journal_size_limit = 0",
                                           "PRAGMA locking_mode = EXCLUSIVE", "PRAGMA threads = 1"};
     sdb_options options = SDB_OPTIONS_INIT;
 
@@ -394,6 +393,7 @@ START_TEST(a_safety_pragma_that_is_not_obeyed_warns)
     GIVES("PRAGMA hard_heap_limit; PRAGMA hard_heap_limit = 0; PRAGMA threads = 2;"
           "PRAGMA locking_mode = NORMAL; PRAGMA mmap_size = 0; PRAGMA fullfsync = 1",
           "0;0;2;normal;0");
+    ck_assert(strstr(sql_rows(sql, "PRAGMA hard_heap_limit = 1000000"), "is not supported"));
     (void)sql_rows(sql, "PRAGMA journal_size_limit = -1");
     ck_assert_int_eq(warnings, 0);
     for (int i = 0; i < (int)(sizeof ignored / sizeof *ignored); i++) {

@@ -116,11 +116,11 @@ START_TEST(a_deleted_open_file_is_recreated_through_a_link)
 }
 END_TEST
 
-START_TEST(a_write_to_a_replaced_file_fails)
+START_TEST(a_write_to_a_replaced_or_deleted_file_fails)
 {
     OK(sqlite3_open("a.db", &db));
     RUN(db, "CREATE TABLE t(a); VACUUM INTO 'b.db'; INSERT INTO t VALUES (1)");
-    OK(rename("b.db", "a.db"));
+    OK(_i ? unlink("a.db") : rename("b.db", "a.db"));
     RETURNS(db, "INSERT INTO t VALUES (2)", "attempt to write a readonly database");
     ck_assert_int_eq(sqlite3_extended_errcode(db), SQLITE_READONLY_DBMOVED);
     RETURNS(db, "SELECT * FROM t", "1");
@@ -207,7 +207,51 @@ START_TEST(a_uri_turns_the_log_off)
 }
 END_TEST
 
+START_TEST(a_child_keeps_its_commits_although_it_asks_for_no_log)
+{
+    const pid_t child = fork();
+    int status;
+
+    if (child == 0) {
+        OK(sqlite3_open("file:a.db?sdb_no_log=1", &db));
+        RETURNS(db, "CREATE TABLE t(a); INSERT INTO t VALUES (7); PRAGMA synchronous", "0");
+        _exit(0);
+    }
+    ck_assert(waitpid(child, &status, 0) == child && status == 0);
+    OK(sqlite3_open("a.db", &db));
+    RETURNS(db, "SELECT a FROM t", "7");
+}
+END_TEST
+
+/* The process that the runner forks for a test would keep a log. */
+static bool passes_without_fork(void)
+{
+    Suite *suite = suite_create("sqlite3_process without fork");
+    TCase *cases = tcase_create("sqlite3_process");
+
+    tcase_add_checked_fixture(cases, setup, teardown);
+    tcase_add_test(cases, a_uri_turns_the_log_off);
+    suite_add_tcase(suite, cases);
+    SRunner *runner = srunner_create(suite);
+
+    srunner_set_fork_status(runner, CK_NOFORK);
+    srunner_run_all(runner, CK_ENV);
+    const bool has_passed = srunner_ntests_failed(runner) == 0;
+
+    srunner_free(runner);
+    return has_passed;
+}
+
 /* ---- files -------------------------------------------------------------------------------- */
+
+START_TEST(no_file_is_created_without_the_permissions_of_modeof)
+{
+    OK(close(creat("b.db", 0600)));
+    ck_assert_int_eq(sqlite3_open("file:a.db?modeof=b.db", &db), SQLITE_CANTOPEN);
+    ck_assert_int_ne(access("a.db", F_OK), 0);
+    OK(sqlite3_open("file:b.db?modeof=b.db", &other));
+}
+END_TEST
 
 START_TEST(a_file_of_zero_bytes_is_an_empty_database)
 {
@@ -602,10 +646,11 @@ int main(void)
     tcase_add_loop_test(cases, every_path_to_a_file_reaches_one_database, 0, 4);
     tcase_add_test(cases, one_relative_name_in_two_folders_is_two_databases);
     tcase_add_test(cases, a_deleted_open_file_is_recreated_through_a_link);
-    tcase_add_test(cases, a_write_to_a_replaced_file_fails);
+    tcase_add_loop_test(cases, a_write_to_a_replaced_or_deleted_file_fails, 0, 2);
     tcase_add_loop_test(cases, a_new_connection_gets_the_copy_that_has_overwritten_the_file, 0, 2);
     tcase_add_loop_test(cases, the_posix_backend_makes_no_io_uring_call, 0, 2);
-    tcase_add_test(cases, a_uri_turns_the_log_off);
+    tcase_add_test(cases, a_child_keeps_its_commits_although_it_asks_for_no_log);
+    tcase_add_test(cases, no_file_is_created_without_the_permissions_of_modeof);
     tcase_add_loop_test(cases, a_file_of_zero_bytes_is_an_empty_database, 0, 2);
     tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 2);
     tcase_add_loop_test(cases, a_failed_insert_keeps_the_write_lock_of_its_transaction, 0, 2);
@@ -622,5 +667,5 @@ int main(void)
     if (geteuid() == 0) /* it needs two users */
         tcase_add_loop_test(cases, another_user_takes_over_in_a_sticky_folder, 0, 2);
     suite_add_tcase(suite, cases);
-    return suite_run(suite);
+    return suite_run(suite) == EXIT_SUCCESS && passes_without_fork() ? EXIT_SUCCESS : EXIT_FAILURE;
 }

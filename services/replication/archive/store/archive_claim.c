@@ -21,6 +21,7 @@
 #include "services/replication/archive/store/archive_handle.h"
 #include "services/replication/archive/store/archive_restore.h"
 #include "services/replication/archive/store/archive_writer_path.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/shipping_owner.h"
 #include "index/kv/core/two_phase.h"
@@ -260,6 +261,7 @@ static sdb_status run_steps(struct archive *archive, struct bucket *bucket)
     note_head(archive, &head);
     TRY(join_archive(archive, bucket, &head.header, &file));
     TRY(sdb__archive_record_writer_path(archive, bucket));
+    TRY(sdb__log_archive_store(archive->db));
     if (archive->state.role == LOCAL_PROMOTED) {
         archive->state.role = LOCAL_WRITER;
         TRY(sdb__local_state_write(archive->io, archive->folder.text, &archive->state));

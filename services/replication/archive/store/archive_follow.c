@@ -12,6 +12,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "index/kv/core/log_archive.h"
 #include "services/replication/archive/store/archive_handle.h"
 
 enum {
@@ -72,6 +73,7 @@ static sdb_status prepare_copy(struct archive *archive, const char *path,
     TRY(sdb_restore(archive->checkpoint_path.text, path, &copying, NULL));
     TRY(sdb__database_renew_id(archive->io, path, given->encryption_key));
     TRY(sdb_open(path, &options, &db));
+    sdb__log_archive_ignore(db);
     memcpy(archive->state.database_id, sdb__pager_superblock(db->pager)->database_id,
            sizeof archive->state.database_id);
     status = sdb_replication_open(db, NULL, &replication);

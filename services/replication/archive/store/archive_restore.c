@@ -18,6 +18,7 @@
 #include "services/replication/archive/store/archive_files.h"
 #include "services/replication/archive/store/archive_reader.h"
 #include "services/replication/archive/store/folder_store.h"
+#include "index/kv/core/log_archive.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/core/log_shipper.h"
 #include "index/kv/core/unlock.h"
@@ -367,6 +368,7 @@ static sdb_status fill(struct restore *restore)
                                  restore->part.text, &header));
     TRY(sdb__database_renew_id(restore->io, restore->part.text, options.encryption_key));
     TRY(sdb_open(restore->part.text, &options, &restore->db));
+    sdb__log_archive_ignore(restore->db);
     restore->reader =
         (struct log_reader){.db = restore->db, .deliver = take_frame, .context = restore};
     sdb__log_reader_seek(&restore->reader, header.archive_id, header.at, header.end.commit);

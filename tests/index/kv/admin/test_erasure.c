@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_erasure.c: secure delete in the key-value store, judged by the bytes of its files. */
 #include <sdb/encryption.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
@@ -483,7 +486,7 @@ START_TEST(what_keeps_deleted_data_is_refused)
 }
 END_TEST
 
-START_TEST(a_guest_outlasts_a_new_owner_that_cannot_erase)
+START_TEST(a_guest_commits_nothing_that_a_new_owner_cannot_erase)
 {
     options.flags = SDB_OPEN_SHARED;
     sdb_db *first = open_database(false), *guest = open_database(true);
@@ -494,10 +497,52 @@ START_TEST(a_guest_outlasts_a_new_owner_that_cannot_erase)
     options.archive_folder = kv_in(&folder, "archive");
     sdb_db *archiver = open_database(false);
 
-    put_marker(keyspace, 2);
     expect_delay(guest, "an archive");
+    SAYS(sdb_del(NULL, keyspace, TEXT("key")), SDB_INVALID, "archives its log");
+    sdb__erasure_release(guest);
+    put_marker(keyspace, 2);
     OK(sdb_close(guest));
     OK(sdb_close(archiver));
+}
+END_TEST
+
+/* Runs in a child. It deletes marker 1 if `deletes`, and then waits to be killed. */
+static void own_file(bool deletes, int ready, int go)
+{
+    sdb_db *db = open_database(true);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    char byte = 0;
+
+    put_marker(keyspace, 1);
+    OK(sdb_checkpoint(db));
+    ck_assert(write(ready, &byte, 1) == 1 && read(go, &byte, 1) == 1);
+    if (deletes) OK(sdb_del(NULL, keyspace, TEXT("key")));
+    ck_assert(write(ready, &byte, 1) == 1);
+    for (;;) (void)pause();
+}
+
+/* Round 0: the guest deletes. 1: the owner does. 2: the guest does not have the setting either. */
+START_TEST(an_idle_guest_completes_the_erasure_of_a_killed_owner)
+{
+    int ready[2], go[2], status;
+    char byte;
+
+    options.flags = SDB_OPEN_SHARED | SDB_OPEN_NO_THREADS; /* so that the owner cannot erase */
+    ck_assert(pipe(ready) == 0 && pipe(go) == 0);
+    const pid_t owner = fork();
+
+    if (owner == 0) own_file(_i > 0, ready[1], go[0]);
+    ck_assert(close(ready[1]) == 0 && read(ready[0], &byte, 1) == 1);
+    options.flags = SDB_OPEN_SHARED;
+    sdb_db *guest = open_database(_i < 2);
+
+    if (_i == 0) OK(sdb_del(NULL, kv_keyspace(guest, "k"), TEXT("key")));
+    ck_assert(write(go[1], &byte, 1) == 1 && read(ready[0], &byte, 1) == 1);
+    ck_assert(kill(owner, SIGKILL) == 0 && waitpid(owner, &status, 0) == owner);
+    while (is_in_files(1)) sdb__clock_sleep_ns(100 * SDB_MS_NS);
+    kv_check_sound(guest);
+    OK(sdb_close(guest));
+    ck_assert(close(ready[0]) == 0 && close(go[0]) == 0 && close(go[1]) == 0);
 }
 END_TEST
 
@@ -524,7 +569,12 @@ int main(void)
     tcase_add_test(cases, an_erased_file_needs_no_second_full_pass);
     tcase_add_test(cases, a_full_pass_keeps_encrypted_large_values);
     tcase_add_test(cases, what_keeps_deleted_data_is_refused);
-    tcase_add_test(cases, a_guest_outlasts_a_new_owner_that_cannot_erase);
+    tcase_add_test(cases, a_guest_commits_nothing_that_a_new_owner_cannot_erase);
+    suite_add_tcase(suite, cases);
+    cases = tcase_create("killed_owner");
+    tcase_set_timeout(cases, 60);
+    tcase_add_checked_fixture(cases, make_folder, remove_folder);
+    tcase_add_loop_test(cases, an_idle_guest_completes_the_erasure_of_a_killed_owner, 0, 3);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }

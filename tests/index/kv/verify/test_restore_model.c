@@ -4,13 +4,14 @@
  *
  * A restore must give exactly the commit that the model expects, or fail and leave no file. It must
  * not fail if the archive has all that is needed. Writers that do not archive, as those of an older
- * release, are made by hiding the archive from them.
+ * release, are made by hiding the archive from them, and exempting them from it.
  */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "index/kv/core/log_archive.h"
 #include "tests/index/kv/kv_fixture.h"
 
 enum { STEPS = 40, COMMITS_MAX = 4 * STEPS + 1, NO_COMMIT = -1 };
@@ -124,6 +125,8 @@ static void run_session(enum writer writer)
     options.archive_folder = writer == WITH_OPTION ? "arch" : NULL;
     if (!archives) MUST(sdb__io_rename(model.io, "arch", "hidden"));
     MUST(sdb__db_open(model.io, KV_PATH, &options, &db));
+    if (!archives) sdb__log_archive_ignore(db);
+    if (db_is_deferred(db)) MUST(sdb__recover_store(db));
     if (archives && model.crashed_log) note_log(model.crashed_log, true);
     for (unsigned i = 0; i <= commits; i++) {
         if (i == backup_at) add_backup(db);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* archive_replicas.c: replicas through restarts, expiry, damage and take-overs. */
+#include <sdb/backup.h>
 #include <sdb/replication.h>
 
 #include "engine/base/clock.h"
@@ -124,6 +125,7 @@ START_TEST(replica_refuses_another_archive_and_local_changes)
     ship_steps(&writer, 1);
     machine_start(&replica, "r", SDB_ARCHIVE_FOLLOW);
     MUST(machine_close(&replica));
+    MUST(sdb_log_archive_forget(replica.path, NULL));
     MUST(sdb_open(replica.path, NULL, &replica.db));
     ck_assert_int_eq(try_step(replica.db, 100), SDB_READONLY);
     MUST(sdb_replication_detach(replica.db));

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* archive_standbys.c: several handles of one file with one archive, and archives in folders. */
+#include <sdb/backup.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -95,6 +96,12 @@ START_TEST(writer_takes_the_file_from_an_owner_without_archive)
     sdb_db *plain = open_without_archive();
 
     for (unsigned round = 1; round <= 3; round++) {
+        if (round > 1) {
+            EXPECT(try_step(plain, 100), SDB_READONLY, "no process has that archive open");
+            MUST(sdb_close(plain));
+            MUST(sdb_log_archive_forget(writer.path, &writer.options));
+            plain = open_without_archive();
+        }
         add_steps(plain, 2, 100);
         if (round == 3) { /* the close removes the log */
             MUST(sdb_close(plain));

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* archive_writers.c: shipping through outages, crashes and rivals; checkpoints and expiry. */
+#include <sdb/backup.h>
 #include <sdb/load.h>
 #include <unistd.h>
 
@@ -13,6 +14,7 @@ enum { LARGE = 700 * 1000 }; /* a commit in several frames */
 
 static void change_without_archive(struct machine *host, unsigned steps)
 {
+    if (access(host->path, F_OK) == 0) MUST(sdb_log_archive_forget(host->path, &host->options));
     MUST(sdb_open(host->path, &host->options, &host->db));
     add_steps(host->db, steps, 100);
     MUST(machine_close(host));
@@ -545,7 +547,8 @@ START_TEST(stopped_writer_is_deposed_and_ships_the_rest_later)
     add_steps(other, 1, 100);
     (void)pthread_mutex_unlock(&archive->control);
     MUST(machine_close(&writer));
-    add_steps(other, 1, 100);
+    sdb__clock_sleep_ns(2 * SDB_MS_NS); /* the owner looks for its shipper once a millisecond */
+    EXPECT(try_step(other, 100), SDB_READONLY, "no process has that archive open");
     MUST(sdb_close(other));
     machine_init(&copy, "b");
     MUST(machine_restore(&copy, NULL));

@@ -5,7 +5,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "index/kv/core/log_shipper.h"
 #include "tools/commands/replication/archive/archive_tool.h"
+
+static bool is_archive_url(const char *text)
+{
+    return sdb_s3_is_url(text) || is_folder_url(text);
+}
 
 int archive_configure(const struct tool *tool, const struct args *args, sdb_server_config *config)
 {
@@ -15,7 +21,7 @@ int archive_configure(const struct tool *tool, const struct args *args, sdb_serv
 
     if (follows && args_given(args, "take-over"))
         return tool_misuse(tool, "--follow and --take-over exclude each other");
-    if (archive && sdb_s3_is_url(archive))
+    if (archive && is_archive_url(archive))
         status = sdb_server_config_set(config, "archive.url", archive);
     if (status == SDB_OK && (follows || args_given(args, "take-over")))
         status = sdb_server_config_set(config, "archive.mode", follows ? "follow" : "take-over");
@@ -52,9 +58,9 @@ int archive_prepare_open(struct tool *tool, const char *path, const sdb_server_c
         return tool_misuse(tool, "--follow, --take-over and archive.mode require --archive "
                                  "s3://BUCKET/PREFIX");
     if (!*url) return STATUS_DONE;
-    if (!sdb_s3_is_url(url))
-        return tool_misuse(tool, "archive.url must begin with s3://");
-    if (folder && !sdb_s3_is_url(folder))
+    if (!is_archive_url(url))
+        return tool_misuse(tool, "archive.url must begin with s3:// or file://");
+    if (folder && !is_archive_url(folder))
         return tool_misuse(tool, "archive.url cannot be used with an archive folder");
     if (is_cluster_member(path, config)) { /* the server archives the whole cluster */
         tool->options.archive_folder = NULL;

@@ -76,6 +76,8 @@ static sdb_status open_with_archive(const struct tool *tool, const char *path,
     sdb_options local = *options;
     sdb_status status;
 
+    /* Only `sdb serve` has settings. Other commands do not know what the owner wants to keep. */
+    if (!archive.size) archive.retention_ms = UINT64_MAX;
     archive.size = sizeof archive;
     archive.url = options->archive_folder;
     local.archive_folder = NULL;
