@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_clean_backup.c: when a copy from VACUUM INTO stays a backup, and what a dump copies. */
+#include <sdb/connection.h>
 #include <sdb/backup.h>
 #include <sdb/hook.h>
 #include <stdlib.h>
@@ -242,6 +243,7 @@ START_TEST(a_read_only_connection_does_not_merge_the_archived_database)
     DO(models[FTS].remove);
     sdb_sql_close(sql);
     OK(sdb_sql_open(db, &options, &sql));
+    (void)sdb_sql_feature(sql, SDB_FEATURE_FILES, 1);
     sdb_sql_on_warning(sql, note_warning, warning);
     const uint64_t commit = db->last_commit;
 
