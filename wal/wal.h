@@ -249,7 +249,15 @@ SDB_MUST_USE sdb_status sdb__wal_find(struct io *io, const char *folder,
                                       const uint8_t database_id[16], uint64_t lsn,
                                       struct wal_identity *out_identity);
 
-/* Lowers `segment_bytes` for the segments that are made or kept from now on, or restores it. */
+/*
+ * Lowers `segment_bytes` for the segments that are made or kept from now on, or restores it. Below
+ * WAL_SEGMENT_LEAST, none is made before an append needs it.
+ */
 void sdb__wal_limit_segments(struct wal *wal, uint64_t bytes);
+/*
+ * The most disk space that the log can newly take until a body of `bytes` has been appended, and
+ * until it has two segments. With those, trimming always makes room for a small body.
+ */
+uint64_t sdb__wal_growth_bytes(struct wal *wal, uint64_t bytes);
 
 #endif

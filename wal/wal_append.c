@@ -49,6 +49,7 @@ static bool lacks_segment_locked(const struct wal *wal)
 {
     const struct wal_segment *current = wal->current;
 
+    if (wal->saves_space) return false;
     return current == wal->tail ||
            (current->next == wal->tail && (current->file_bytes >= WAL_SEGMENT_LARGE ||
                                            current->file_bytes == wal->segment_bytes));

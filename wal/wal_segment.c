@@ -255,11 +255,36 @@ void sdb__wal_limit_segments(struct wal *wal, uint64_t bytes)
     /* Powers of two, so that a small change of `bytes` leaves the spares usable. */
     while (most <= bytes / 2 && most < wal->usual_segment_bytes) most *= 2;
     if (most > wal->usual_segment_bytes) most = wal->usual_segment_bytes;
-    if (most == wal->segment_bytes) return;
+    if (most == wal->segment_bytes && wal->saves_space == (bytes < WAL_SEGMENT_LEAST)) return;
     pthread_mutex_lock(&wal->mutex);
+    wal->saves_space = bytes < WAL_SEGMENT_LEAST;
+    if (wal->saves_space) wal->wants_segment = false;
     wal->segment_bytes = most;
     if (wal->made_bytes > most) wal->made_bytes = most;
     pthread_mutex_unlock(&wal->mutex);
+}
+
+uint64_t sdb__wal_growth_bytes(struct wal *wal, uint64_t bytes)
+{
+    enum { HEADER_SHARE = 8, SEGMENTS_AHEAD = 2 }; /* headers and seals, of the smallest records */
+    uint64_t growth = 0;
+
+    bytes += bytes / HEADER_SHARE + WAL_SEGMENT_HEADER;
+    pthread_mutex_lock(&wal->mutex);
+    uint64_t room = wal_segment_end(wal->tail) - wal->position;
+    bool has_two = wal->head != wal->tail;
+
+    for (unsigned i = 0; i < WAL_SPARES; i++) {
+        if (!wal->spares[i]) continue;
+        room += wal->spares[i]->file_bytes - WAL_SEGMENT_HEADER;
+        has_two = true;
+    }
+    if (!has_two) growth = WAL_SEGMENT_LEAST;
+    if (bytes > room) growth = bytes - room + wal->segment_bytes;
+    if (bytes >= room + WAL_SEGMENT_LEAST) growth += WAL_SEGMENT_LEAST; /* see size_for */
+    if (!wal->saves_space) growth += SEGMENTS_AHEAD * wal->segment_bytes;
+    pthread_mutex_unlock(&wal->mutex);
+    return growth;
 }
 
 /*

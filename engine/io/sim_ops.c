@@ -197,7 +197,8 @@ void sdb__sim_run(struct sim_io *io, struct io_op *op)
         case IO_SYNC: error = run_sync(io, file->node); break;
         case IO_ALLOCATE: error = run_allocate(io, file->node, op); break;
         case IO_PUNCH:
-            error = sdb__sim_node_zero(file->node, op->offset, op->size) == SDB_OK ? 0 : ENOMEM;
+            if (io->faults.has_no_holes) error = EOPNOTSUPP;
+            else if (sdb__sim_node_zero(file->node, op->offset, op->size) != SDB_OK) error = ENOMEM;
             break;
         }
     }

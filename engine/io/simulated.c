@@ -186,7 +186,7 @@ static void sim_close(struct io_file *base)
 static uint64_t sim_free_space(struct io_file *base)
 {
     struct sim_io *io = lock_io(base->io);
-    const uint64_t bytes = sdb__sim_room(io);
+    const uint64_t bytes = io->faults.is_quota ? UINT64_MAX : sdb__sim_room(io);
 
     unlock_io(io);
     return bytes;

@@ -28,6 +28,8 @@ struct sim_faults {
     uint64_t unreadable;   /* EIO on each read that takes in this byte of any file; 0 is none */
     bool lying_sync;       /* syncs answer OK and make nothing durable */
     uint64_t capacity;     /* bytes on the disk; 0 is no limit. ENOSPC beyond */
+    bool is_quota;         /* that limit does not show in the free space */
+    bool has_no_holes;     /* punching one is not supported */
     uint64_t fail_at;      /* the n-th operation from now (1…) fails with EIO; 0 is none */
     uint64_t fail_full_at; /* the n-th write from now fails with ENOSPC; 0 is none */
 };

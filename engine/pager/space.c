@@ -87,6 +87,7 @@ static void forget(struct space *space, uint64_t first, uint64_t count)
         space->idle[unit] = 0;
     }
     remove_blocks(&space->erased, first, count);
+    remove_blocks(&space->punched, first, count);
 }
 
 static void own_free_run(struct space *space, uint64_t first, uint64_t count)
@@ -137,6 +138,7 @@ void sdb__space_done(struct space *space)
         sdb__mem_free(space->allocator, space->idle);
         sdb__blocks_done(space->allocator, &space->held);
         sdb__blocks_done(space->allocator, &space->erased);
+        sdb__blocks_done(space->allocator, &space->punched);
         sdb__blocks_done(space->allocator, &space->unwritten);
         sdb__blocks_done(space->allocator, &space->due);
     }
@@ -200,7 +202,7 @@ sdb_status sdb__space_take(struct space *space, uint64_t count, uint64_t *out_fi
         (*hopeless == 0 || count < *hopeless)) {
         if (space->cursor > space->end) space->cursor = 0;
         first = find_run(space, space->cursor, space->end, count, step);
-        if (first == space->end && free_blocks >= space->end / LAP_PART) {
+        if (first == space->end && (free_blocks >= space->end / LAP_PART || space->fills_gaps)) {
             uint64_t lap = find_run(space, 0, space->cursor, count, step);
 
             if (lap < space->cursor) first = lap;
@@ -255,6 +257,46 @@ sdb_status sdb__space_take_free(struct space *space, uint64_t from, uint64_t lea
     *out_first = first;
     *out_count = stop - first;
     return SDB_OK;
+}
+
+static bool has_all(const struct block_set *set, uint64_t first, uint64_t stop)
+{
+    if (stop > set->end) return false;
+    for (uint64_t at = first; at < stop; at += BITS - at % BITS)
+        if (~set->words[at / BITS] & mask_of(at % BITS, stop - at)) return false;
+    return true;
+}
+
+sdb_status sdb__space_take_unpunched(struct space *space, uint64_t from, uint64_t *out_first,
+                                     uint64_t *out_count)
+{
+    TRY(reach(space->allocator, &space->punched.words, &space->punched.capacity, space->end));
+    while ((from = find_run(space, from, space->end, SPACE_WHOLE, 1)) < space->end) {
+        const uint64_t stop = find(space, from, space->end, USED);
+
+        if (!has_all(&space->punched, from, stop))
+            return sdb__space_take_free(space, from, SPACE_WHOLE, out_first, out_count);
+        from = stop;
+    }
+    return SDB_END;
+}
+
+void sdb__space_give_punched(struct space *space, uint64_t first, uint64_t count)
+{
+    assert((first + count) / BITS < space->punched.capacity);
+    sdb__space_give_hole(space, first, count);
+    mark(space->punched.words, first, count, true);
+    if (first + count > space->punched.end) space->punched.end = first + count;
+}
+
+uint64_t sdb__space_count_gaps(const struct space *space, uint64_t count)
+{
+    uint64_t gaps = 0;
+
+    for (uint64_t at = 0; (at = find_run(space, at, space->end, count, SPACE_WHOLE)) < space->end;
+         at += count)
+        gaps++;
+    return gaps;
 }
 
 uint64_t sdb__space_fewer(const struct space *space, uint64_t least, uint64_t most)

@@ -39,6 +39,7 @@ struct space {
     size_t word_capacity;
     struct block_set held;
     struct block_set erased; /* free blocks that are known to hold only zeros */
+    struct block_set punched; /* free blocks that sdb__space_give_punched has returned */
     struct block_set unwritten; /* taken blocks that may still have some of their old bytes */
     struct block_set due;    /* blocks that the running erasure must see overwritten */
     uint64_t end;         /* blocks from here on have never been used, or were given back */
@@ -47,6 +48,7 @@ struct space {
     uint64_t cursor;      /* next-fit: where the next search begins */
     uint64_t floor;       /* blocks below it are not given out; it may lie beyond `end` */
     bool append;          /* gaps are left alone, runs are taken at the end */
+    bool fills_gaps;      /* the disk is nearly full: the file grows only if no gap fits */
     bool keeps_zeros;     /* the same, while the superblock says that all gaps are erased */
     /* no free run below `end` is as long as this; 0: not known. [1]: none that begins aligned */
     uint64_t hopeless[2];
@@ -79,6 +81,16 @@ void sdb__space_give(struct space *space, uint64_t first, uint64_t count);
  */
 SDB_MUST_USE sdb_status sdb__space_take_free(struct space *space, uint64_t from, uint64_t least,
                                              uint64_t *out_first, uint64_t *out_count);
+
+/*
+ * Takes the first free run of at least SPACE_WHOLE blocks at or after `from` that is not known to
+ * be a hole. SDB_END: there is none. The second function gives it back as one.
+ */
+SDB_MUST_USE sdb_status sdb__space_take_unpunched(struct space *space, uint64_t from,
+                                                  uint64_t *out_first, uint64_t *out_count);
+void sdb__space_give_punched(struct space *space, uint64_t first, uint64_t count);
+/* How many aligned runs of `count` blocks can be taken below the end. */
+uint64_t sdb__space_count_gaps(const struct space *space, uint64_t count);
 
 /*
  * The least length, `least` doubled some times, of which and above which there are no more than

@@ -31,6 +31,7 @@
 #include "index/kv/writeset/readset.h"
 #include "index/kv/core/cache_size.h"
 #include "index/kv/core/commit_request.h"
+#include "index/kv/core/disk_room_state.h"
 #include "index/kv/core/erasure_state.h"
 #include "index/kv/core/expiry_clock.h"
 #include "index/kv/core/keyspace.h"
@@ -210,8 +211,7 @@ struct sdb_db {
     _Atomic uint64_t checkpoint_lsn; /* the log that a crash would replay begins here */
     _Atomic uint64_t log_budget;     /* log_limit_bytes, or less for lack of space (log_budget.h) */
     _Atomic uint64_t log_budget_lsn; /* where it is measured again */
-    struct io_file *disk_reserve;    /* disk_reserve.h; usually NULL */
-    _Atomic bool is_disk_full;       /* since a checkpoint has failed beside that reserve */
+    struct disk_room room;
     _Atomic bool log_full;           /* a commit has found the log at its limit */
     _Atomic bool group_waiting;      /* GROUP commits that are not durable yet */
     _Atomic uint64_t last_sync_ns;   /* GROUP without threads */
@@ -678,8 +678,6 @@ SDB_MUST_USE sdb_status sdb__db_maybe_checkpoint(sdb_db *db);
 SDB_MUST_USE sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top);
 /* Waits until the log is below its limit. Nothing may be locked. */
 SDB_MUST_USE sdb_status sdb__db_wait_for_log(sdb_db *db);
-/* While is_disk_full, refuses a commit that only adds data. Nothing may be locked. */
-SDB_MUST_USE sdb_status sdb__db_admit_on_full_disk(sdb_db *db, const struct write_set *writes);
 /* Starts and stops the database's own threads. */
 SDB_MUST_USE sdb_status sdb__workers_start(sdb_db *db);
 void sdb__workers_stop(sdb_db *db);

@@ -165,7 +165,7 @@ void sdb__db_free(sdb_db *db)
     sdb__keyspaces_done(db);
     sdb__buffer_done(db->allocator, &db->reaping.place);
     sdb__buffer_done(db->allocator, &db->erasure.notes);
-    sdb__io_close(db->disk_reserve);
+    sdb__io_close(db->room.reserve_file);
     sdb__wal_close(atomic_load(&db->wal));
     sdb__pager_close(db->pager);
     sdb__dicts_done(db);

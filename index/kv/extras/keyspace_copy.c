@@ -18,6 +18,7 @@
 #include "engine/pager/mapped_read.h"
 #include "index/btree/btree_clone.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/disk_room.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
@@ -91,6 +92,7 @@ static sdb_status copy_tree_pages(struct keyspace_copy *copy, sdb_keyspace *sour
 
     if (!sdb__share_hold(db)) return SDB_END;
     status = sdb__btree_clone_write(&clone);
+    if (status == SDB_OK) status = sdb__disk_room_require(db, ROOM_ADD, 0);
     if (status == SDB_OK)
         status = may_copy_pages(copy, source, target) ? install_if_unread(copy, target, &clone)
                                                       : SDB_END;

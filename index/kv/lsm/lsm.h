@@ -172,6 +172,7 @@ struct lsm {
     _Atomic bool has_gaps;    /* false: a commit need not take gap_lock */
     /* under commit_lock */
     uint32_t next_number;     /* of tables and runs */
+    uint64_t new_tombstones;  /* put into the top, since it was created or loaded */
     uint64_t loaded_at;       /* the commit of the last load (load.c); 0: there was none */
     struct lsm_load_span load_span;
     struct lsm_merge *merge;  /* the one that is being made; NULL: none is */

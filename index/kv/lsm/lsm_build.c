@@ -16,6 +16,8 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "index/kv/core/disk_room.h"
+#include "index/kv/lsm/lsm_room.h"
 
 enum { RESERVED = 64, PACED = 256 * 1024 };
 
@@ -42,6 +44,7 @@ static sdb_status adopt(struct lsm_build *b, const struct lsm_table *table)
     sdb_db *db = b->keyspace->db;
     sdb_status status;
 
+    TRY(sdb__disk_room_require(db, b->load ? ROOM_ADD : ROOM_REWRITE, 0));
     TRY(sdb__pager_reserve(db->pager, RESERVED));
     (void)pthread_mutex_lock(&db->commit_lock);
     status = sdb__db_alive(db);
@@ -94,7 +97,9 @@ static sdb_status end_table(struct lsm_build *b)
 
 uint64_t sdb__lsm_table_bytes(const sdb_db *db)
 {
-    uint64_t bytes = db->options.lsm_memory_bytes / 4;
+    enum { DISK_SHARE = 256 };
+    const uint64_t bytes =
+        lsm_within_share(db->options.lsm_memory_bytes / 4, db->room.total_bytes, DISK_SHARE);
 
     return bytes < LSM_TABLE_BYTES ? bytes : LSM_TABLE_BYTES;
 }

@@ -23,6 +23,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/mapped_read.h"
+#include "index/kv/lsm/lsm_room.h"
 
 enum { SLICE_TABLES = 8 }; /* of each part */
 enum { LOOK_EACH = 1024 }; /* entries after which it is asked whether to go on */
@@ -124,7 +125,9 @@ static sdb_status spare_untouched_tables(struct lsm_merge *m)
 static sdb_status choose_slice(struct lsm_merge *m)
 {
     const struct lsm_run *oldest = run_of(m, m->count - 1);
-    uint64_t bytes = 0, most = SLICE_TABLES * sdb__lsm_table_bytes(m->lsm->keyspace->db);
+    const sdb_db *db = m->lsm->keyspace->db;
+    const uint64_t wanted = SLICE_TABLES * sdb__lsm_table_bytes(db) * db->merge_threads;
+    uint64_t bytes = 0, most = lsm_step_bytes(db, wanted) / db->merge_threads;
     const struct lsm_table *next;
     struct lsm_source *source;
     struct bytes key;

@@ -13,6 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
+#include "index/kv/lsm/lsm_room.h"
 #include "index/kv/read/scan.h"
 
 enum { RESERVED = 64, ENTRY_COST = 24, SMALL_ENTRY = 128 };
@@ -22,7 +23,7 @@ enum { FILTER_PART = 64 }; /* of a top's size: for entries of 100 bytes, 16 bits
 
 static uint64_t fill_bytes(const struct lsm *lsm)
 {
-    return lsm->keyspace->db->options.lsm_memory_bytes;
+    return lsm_step_bytes(lsm->keyspace->db, lsm->keyspace->db->options.lsm_memory_bytes);
 }
 
 bool sdb__lsm_is_full(const struct lsm *lsm)
@@ -93,6 +94,7 @@ sdb_status sdb__lsm_freeze(struct lsm *lsm, uint64_t newest, struct live_filter 
     }
     sdb__lsm_view_enter(lsm, view);
     atomic_store(&lsm->top_bytes, 0);
+    lsm->new_tombstones = 0;
     return SDB_OK;
 }
 

@@ -30,6 +30,7 @@
 #include "engine/io/cipher.h"
 #include "engine/base/thread.h"
 #include "engine/platform/tunable.h"
+#include "index/kv/core/disk_room.h"
 #include "index/kv/core/log_archive.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
@@ -360,6 +361,7 @@ sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
 
     memcpy(what.identity.database_id, superblock->database_id, sizeof what.identity.database_id);
     if (db->log_until) what.until_commit = *db->log_until;
+    sdb__disk_room_before_replay(db);
     status = replay_for_guests(db, &what);
     /* A damaged superblock may be a newer one, in which the log was no longer optional. */
     if (status == SDB_NOTFOUND && superblock->log_is_optional && !sdb__pager_is_lame(db->pager) &&

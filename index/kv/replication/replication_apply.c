@@ -109,7 +109,7 @@ sdb_status sdb__replication_apply_stage(sdb_replication *r, struct stage *stage,
 {
     static const struct commit_kind entry_kind = {
         .validate = validate_entry, .published = publish_entry, .leave = finish_entry,
-        .is_replicated = true};
+        .is_replicated = true, .is_decided = true};
     sdb_db *db = r->db;
     /* The background sync is for change streams, which see only durable commits. */
     struct commit_options options = {

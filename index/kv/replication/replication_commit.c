@@ -55,7 +55,7 @@ sdb_status sdb__record_store(sdb_replication *r, const struct replication_record
 {
     static const struct commit_kind record_kind = {
         .validate = validate_record, .published = sdb__replicated_adopt_record,
-        .is_replicated = true};
+        .is_replicated = true, .is_decided = true};
     struct commit_options options = {.writes = writes, .durability = durability};
 
     return sdb__replicated_run(&(struct replicated_commit){

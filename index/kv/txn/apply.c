@@ -103,8 +103,10 @@ static sdb_status put_lsm(sdb_keyspace *keyspace, const struct btree_value *valu
 
 static sdb_status del(sdb_keyspace *keyspace, struct change *change, struct btree_run *run)
 {
-    if (keyspace->lsm) return put_lsm(keyspace, NULL, change, run);
-    return sdb__btree_del_run(&keyspace->tree, change->key, leave_old, change, run);
+    if (!keyspace->lsm)
+        return sdb__btree_del_run(&keyspace->tree, change->key, leave_old, change, run);
+    keyspace->lsm->new_tombstones++;
+    return put_lsm(keyspace, NULL, change, run);
 }
 
 sdb_status sdb__apply_del(sdb_keyspace *keyspace, struct bytes key, uint64_t commit, bool keep)

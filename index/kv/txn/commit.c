@@ -17,6 +17,8 @@
  *             and reads the pages that will probably be needed. A commit that will sync first
  *             checks that the file is still the database. Validation does so once a millisecond.
  *   -- kind->enter takes any outer lock; then commit_lock is taken --
+ *   claim     Makes sure of the disk space for its log and its checkpoint (core/disk_room.h). If
+ *             that is missing, it releases the locks, makes a checkpoint, and tries again.
  *   validate  kind->validate looks for conflicts and computes the results of merges. The stage then
  *             reads the leaves that will change, so that a damaged page refuses the commit, and
  *             reserves frames. The transaction's own snapshot is closed.
@@ -125,6 +127,8 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/value_packing.h"
 #include "index/kv/lsm/lsm.h"
+#include "index/kv/lsm/lsm_room.h"
+#include "index/kv/txn/commit_room.h"
 #include "index/kv/txn/write_probe.h"
 #include "index/kv/writeset/spill_values.h"
 
@@ -137,6 +141,7 @@ struct pipeline {
     struct prepared extents, merged_extents;
     struct spill *lender; /* owns `extents` until trees take them; NULL: the pipeline does */
     uint64_t lsn;
+    bool lacks_room;
     enum { VERSIONS_UNDECIDED, VERSIONS_KEPT, VERSIONS_SKIPPED } versions;
 };
 
@@ -297,10 +302,21 @@ static void drop_extents(sdb_db *db, const struct prepared *extents)
     sdb__mem_free(db->allocator, extents->extents);
 }
 
+/* The space for a log may lie in the gaps of the file. */
+static APART sdb_status create_log(sdb_db *db)
+{
+    const sdb_status status = sdb__commit_create_log(db);
+
+    if (status != SDB_FULL || db_is_deferred(db) ||
+        sdb__io_free_space(db->file) > UINT64_C(2) * WAL_SEGMENT_LEAST)
+        return status;
+    TRY(sdb__disk_room_require(db, ROOM_DROP, 0));
+    return sdb__commit_create_log(db);
+}
+
 sdb_status sdb__commit_admit(sdb_db *db)
 {
-    if (!db->is_memory && !db_has_begun_commits(db))
-        TRY(as_write_failure(sdb__commit_create_log(db)));
+    if (!db->is_memory && !db_has_begun_commits(db)) TRY(as_write_failure(create_log(db)));
     TRY(as_write_failure(sdb__db_wait_for_log(db)));
     sdb__lsm_slow_down(db);
     return SDB_OK;
@@ -312,12 +328,13 @@ static sdb_status admit(struct pipeline *p)
     const struct write_set *writes = p->commit->options->writes;
 
     TRY(sdb__commit_admit(db));
-    if (atomic_load_explicit(&db->is_disk_full, memory_order_relaxed) && writes)
-        TRY(as_write_failure(sdb__db_admit_on_full_disk(db, writes)));
     if (durability_of(p->commit) == SDB_DURABILITY_FULL && !db->is_memory) TRY(check_contents(db));
     if (!writes) return SDB_OK;
     if (writes->count > QUIET_MOST && !db->shared && sdb__share_has_others(db))
         db_expect_readers(db);
+    /* This only frees space for the extents, which may be compressed. The claim decides. */
+    if (writes->large && !writes->spill && writes->bytes >= db->room.credit)
+        ASIDE(sdb__disk_room_require(db, ROOM_ADD, writes->bytes));
     TRY(prepare_extents(p, writes));
     sdb__commit_bring(db, writes);
     return SDB_OK;
@@ -331,6 +348,20 @@ static inline void add_set(struct commit_body *body, struct write_set *w)
     body->sets[body->set_count++] = w;
     body->op_count += w->count;
     body->range_count += w->range_ops;
+}
+
+/* The size of a large result is known only now, when it is too late to try again. */
+static sdb_status claim_merged_extents(struct pipeline *p)
+{
+    sdb_db *db = p->commit->db;
+    struct room_claim claim = {ROOM_DELETE, .log_bytes = p->commit->options->writes->bytes};
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < p->merged_extents.count; i++) bytes += p->merged_extents.extents[i].size;
+    if (!bytes || p->commit->kind->is_decided || disk_room_spend(db, bytes) ||
+        sdb__disk_room_measure(db, &claim))
+        return SDB_OK;
+    return sdb__disk_room_refuse(db, &claim);
 }
 
 static sdb_status validate(struct pipeline *p)
@@ -353,6 +384,7 @@ static sdb_status validate(struct pipeline *p)
     if (c->merged && c->merged->count) {
         TRY(sdb__writes_probe(db, c->merged));
         TRY(write_extents(c, c->merged, true, &p->merged_extents));
+        TRY(claim_merged_extents(p));
     }
     if (db->log_is_optional && !c->is_step) TRY(db_set_log_optional(db, false));
     return sdb__pager_reserve(db->pager, RESERVE_PAGES * (body->op_count + 2) +
@@ -526,9 +558,17 @@ static sdb_status sync_log(const struct pipeline *p)
     return status == SDB_OK ? SDB_OK : sdb__db_kill(db, SDB_IO);
 }
 
-static sdb_status start_background_work(sdb_db *db, uint64_t lsn)
+/* On a short disk, the commit that frees space waits for it, so that the next one can use it. */
+static APART void free_space(sdb_db *db, const struct room_claim *claim)
+{
+    sdb__lsm_free_space(db);
+    if (claim->level == ROOM_DROP || claim->uses_reserve) sdb__disk_room_reclaim(db);
+}
+
+static sdb_status start_background_work(sdb_db *db, uint64_t lsn, const struct room_claim *claim)
 {
     if (db->host) sdb__host_finished(db, lsn);
+    if (disk_is_short(db)) free_space(db, claim);
     sdb__reaper_need(db);
     sdb__lsm_tend(db);
     return sdb__db_maybe_checkpoint(db);
@@ -593,7 +633,7 @@ static sdb_status run_locked_stages(struct pipeline *p)
 }
 
 /* Pages that are read under the lock hold up other commits, so later ones then read ahead. */
-static sdb_status lock_and_run(struct pipeline *p)
+static sdb_status lock_and_run(struct pipeline *p, struct room_claim *claim)
 {
     sdb_db *db = p->commit->db;
     uint64_t misses = 0;
@@ -603,37 +643,50 @@ static sdb_status lock_and_run(struct pipeline *p)
     sdb__commit_lock(db);
     is_sample = db->last_commit % MISS_SAMPLE == 0;
     if (is_sample) misses = sdb__pager_own_misses(db->pager);
-    status = run_locked_stages(p);
+    status = commit_claim_room(p->commit, claim);
+    p->lacks_room = status == SDB_END;
+    if (status == SDB_OK) status = run_locked_stages(p);
     drop_extents(db, &p->merged_extents); /* before the next append to one of these values */
     (void)pthread_mutex_unlock(&db->commit_lock);
     if (is_sample) sdb__commit_has_read(db, sdb__pager_own_misses(db->pager) - misses);
     return status;
 }
 
+static APART sdb_status fail_commit(sdb_db *db, sdb_status status)
+{
+    if (status == SDB_FULL) sdb__disk_room_reclaim(db); /* for the blocks of its large values */
+    return status == SDB_IO ? sdb__db_kill(db, status) : status;
+}
+
 sdb_status sdb__commit_run(struct commit *c)
 {
     const struct commit_options *options = c->options;
     sdb_db *db = c->db;
+    struct room_claim claim;
     struct pipeline p;
     sdb_status status;
 
     clear_memory(&p, sizeof p);
     p.commit = c;
+    claim.level = ROOM_ADD;
+    claim.uses_reserve = false;
     status = admit(&p);
-    if (status == SDB_OK) {
+    for (unsigned attempt = 0; status == SDB_OK; attempt++) {
         if (c->kind->enter) c->kind->enter(c);
-        status = lock_and_run(&p);
+        status = lock_and_run(&p, &claim);
         if (status == SDB_OK && options->tells_host)
             sdb__host_committed(db->host, options->session);
         if (c->kind->leave) c->kind->leave(c);
+        if (!p.lacks_room) break;
+        status = as_write_failure(sdb__disk_room_recover(db, &claim, attempt));
     }
     if (p.lender) {
         sdb__spill_disown_values(p.lender, p.extents.next);
         p.extents.count = p.extents.next;
     }
     drop_extents(db, &p.extents);
-    if (status != SDB_OK) return status == SDB_IO ? sdb__db_kill(db, status) : status;
+    if (status != SDB_OK) return fail_commit(db, status);
     atomic_fetch_add_explicit(&db->commits, 1, memory_order_relaxed);
     TRY(sync_log(&p));
-    return start_background_work(db, p.lsn);
+    return start_background_work(db, p.lsn, &claim);
 }

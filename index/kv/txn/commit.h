@@ -22,6 +22,8 @@ struct commit_kind {
     bool is_replicated;
     /* `published` reads options->writes, so applying a spill must not reuse its space. */
     bool rereads_writes;
+    /* A replicated history already has the commit, so it may use all of the disk's reserve. */
+    bool is_decided;
 };
 
 /* One run of the pipeline. A kind embeds it as the first member of its own state. */

@@ -27,6 +27,7 @@
 #include "engine/pager/dirty_extents.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/background_error.h"
+#include "index/kv/core/disk_room.h"
 #include "index/kv/core/format_level.h"
 #include "index/kv/core/keyspace_retire.h"
 #include "index/kv/core/log_archive.h"
@@ -35,7 +36,6 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/upkeep/disk_reserve.h"
 #include "index/kv/upkeep/log_budget.h"
 #include "wal/wal_erase.h"
 
@@ -241,12 +241,9 @@ static sdb_status checkpoint_as_owner(sdb_db *db, enum checkpoint_kind kind, con
     TRY(sdb__keyspaces_tidy(db));
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     status = run_checkpoint(db, kind, name, &log_was_optional, &is_stored);
-    if (status == SDB_FULL && sdb__disk_reserve_spend(db, kind == CHECKPOINT_LAST))
+    if (status == SDB_FULL && !is_stored && sdb__disk_room_release(db))
         status = run_checkpoint(db, kind, name, &(bool){false}, &is_stored);
-    else if (status == SDB_OK && kind != CHECKPOINT_LAST)
-        sdb__disk_reserve_adjust(db);
-    if (status == SDB_OK || (status == SDB_FULL && (db->disk_reserve || db->is_unlogged)))
-        db->is_disk_full = status == SDB_FULL;
+    sdb__disk_room_after_checkpoint(db, status, kind == CHECKPOINT_LAST);
     if (status == SDB_OK && kind == CHECKPOINT_FULL)
         status = mark_log_optional(db);
     else if (log_was_optional)
@@ -418,6 +415,7 @@ sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top)
     char why[WORKER_WHY];
 
     TRY(sdb__keyspace_tidy(keyspace));
+    sdb__disk_room_reclaim(db);
     if (!db->has_workers) return SDB_OK;
     urgency = reclaim_urgency(db);
     if (urgency == RECLAIM_LATER && !is_cheap &&
@@ -453,17 +451,6 @@ static sdb_status make_room(sdb_db *db, char why[WORKER_WHY])
     status = sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
     (void)snprintf(why, WORKER_WHY, "%s", sdb_errmsg());
     return status;
-}
-
-/* More pages would keep even the last checkpoint from succeeding, and so the next open. */
-sdb_status sdb__db_admit_on_full_disk(sdb_db *db, const struct write_set *writes)
-{
-    char why[WORKER_WHY];
-    sdb_status status = sdb__disk_reserve_spend_on_deletions(db, writes);
-
-    if (status != SDB_END) return status;
-    status = make_room(db, why);
-    return status == SDB_FULL ? FAIL(SDB_FULL, "%s", why) : sdb__db_alive(db);
 }
 
 static sdb_status wait_below_log_budget(sdb_db *db)

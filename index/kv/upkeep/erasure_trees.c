@@ -17,6 +17,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/pager_erase.h"
 #include "index/btree/btree_erase.h"
+#include "index/kv/core/disk_room.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/sharing.h"
@@ -181,6 +182,9 @@ static sdb_status erase_span(struct tree_pass *pass, sdb_keyspace *keyspace, str
 
     if (MUTANT(stale_separator_kept) && !checks_pages) return SDB_OK;
     while (status == SDB_OK) {
+        status = sdb__disk_room_require(
+            db, ROOM_REWRITE, (uint64_t)RESERVE_PAGES * sdb__pager_page_size(db->pager));
+        if (status != SDB_OK) break;
         (void)pthread_mutex_lock(&db->commit_lock);
         status = keyspace && atomic_load(&keyspace->dropped) ? SDB_END : sdb__db_alive(db);
         if (status == SDB_OK) status = sdb__pager_reserve(db->pager, RESERVE_ERASURE);

@@ -19,9 +19,8 @@ static void set_budget(sdb_db *db, uint64_t bytes, uint64_t until_lsn)
     atomic_store(&db->log_budget_lsn, until_lsn);
 }
 
-void sdb__log_budget_measure(sdb_db *db, struct wal *wal, uint64_t end_lsn)
+static void derive_budget(sdb_db *db, struct wal *wal, uint64_t end_lsn, uint64_t free_bytes)
 {
-    const uint64_t free_bytes = sdb__io_free_space(db->file);
     const uint64_t dirty = sdb__pager_dirty_bytes(db->pager), limit = db->options.log_limit_bytes;
     uint64_t share = free_bytes > dirty ? (free_bytes - dirty) / FREE_SHARE : 0, step;
 
@@ -30,6 +29,21 @@ void sdb__log_budget_measure(sdb_db *db, struct wal *wal, uint64_t end_lsn)
     step = share / MEASUREMENTS < MEASURED_BYTES_MAX ? share / MEASUREMENTS : MEASURED_BYTES_MAX;
     set_budget(db, share < limit ? share : limit, end_lsn + step);
     if (wal) sdb__wal_limit_segments(wal, share / SEGMENTS);
+}
+
+void sdb__log_budget_measure(sdb_db *db, struct wal *wal, uint64_t end_lsn)
+{
+    const uint64_t free_bytes = sdb__io_free_space(db->file);
+
+    derive_budget(db, wal, end_lsn, free_bytes);
+    if (free_bytes != UINT64_MAX && db->room.credit > free_bytes / 2)
+        db->room.credit = 0; /* something else has taken space */
+}
+
+void sdb__log_budget_set(sdb_db *db, struct wal *wal, uint64_t free_bytes)
+{
+    derive_budget(db, wal, db_has_begun_commits(db) ? db_log_end(db) : 0, free_bytes);
+    if (!db_has_begun_commits(db)) atomic_store(&db->log_budget_lsn, 0);
 }
 
 void sdb__log_budget_suspend(sdb_db *db)

@@ -13,6 +13,8 @@
 
 /* `wal` is NULL for a handle without a log. */
 void sdb__log_budget_measure(sdb_db *db, struct wal *wal, uint64_t end_lsn);
+/* The same with free space that the caller has measured. */
+void sdb__log_budget_set(sdb_db *db, struct wal *wal, uint64_t free_bytes);
 /* Gives the log its full limit for a while, because a checkpoint has failed to make room. */
 void sdb__log_budget_suspend(sdb_db *db);
 

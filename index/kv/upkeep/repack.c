@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/space.h"
 #include "index/btree/btree_repack.h"
+#include "index/kv/core/disk_room.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/sharing.h"
 
@@ -87,9 +88,12 @@ static sdb_status read_wanted(sdb_db *db, const struct btree_repack *r)
 static sdb_status take_step(struct repacking *p, sdb_keyspace *keyspace, struct btree_repack *r)
 {
     sdb_db *db = p->db;
+    const uint64_t window = (uint64_t)REPACK_WINDOW * sdb__pager_page_size(db->pager);
+    const uint64_t content = sdb__pager_content_bytes(db->pager);
     sdb_status status;
 
     TRY(read_wanted(db, r));
+    TRY(sdb__disk_room_require(db, ROOM_REWRITE, window < content ? window : content));
     (void)pthread_mutex_lock(&db->commit_lock);
     status = keyspace && atomic_load(&keyspace->dropped) ? SDB_END : sdb__db_alive(db);
     if (status == SDB_OK) status = sdb__pager_reserve(db->pager, REPACK_WINDOW + RESERVE_PAGES);

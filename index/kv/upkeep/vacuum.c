@@ -26,6 +26,7 @@
 
 #include "engine/base/status.h"
 #include "engine/pager/space.h"
+#include "index/kv/core/disk_room.h"
 #include "index/kv/core/leaked_trees.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/upkeep/repack.h"
@@ -84,12 +85,26 @@ sdb_status sdb__db_move_pages(sdb_db *db, uint64_t *ids, size_t count, struct pa
     sdb_status status = SDB_OK;
 
     count = read_pages(db, ids, count, passed);
+    TRY(sdb__disk_room_require(db, ROOM_REWRITE, (count + 1) * sdb__pager_page_size(db->pager)));
     (void)pthread_mutex_lock(&db->commit_lock);
     db->changed = true;
     for (size_t i = 0; status == SDB_OK && i < count; i++)
         status = pass_over(db, ids[i], sdb__pager_move_page(db->pager, ids[i]), passed);
     (void)pthread_mutex_unlock(&db->commit_lock);
     return status;
+}
+
+static sdb_status move_extent(struct vacuum *v, uint64_t id)
+{
+    sdb_db *db = v->db;
+    bool is_packed;
+
+    TRY(sdb__disk_room_require(db, ROOM_REWRITE, sdb__pager_page_bytes(db->pager, id, &is_packed)));
+    TRY(pass_over(db, id, sdb__pager_move_extent(db->pager, id), &v->passed));
+    (void)pthread_mutex_lock(&db->commit_lock);
+    db->changed = true; /* the next claim may need a checkpoint to free the old place */
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return SDB_OK;
 }
 
 /* Moves either the pages or the extents that begin in blocks [from, to). */
@@ -106,8 +121,7 @@ static sdb_status move_kind(struct vacuum *v, uint64_t from, uint64_t to, bool o
         for (size_t i = 0; i < count; i++) {
             if (moves[i].is_page != of_pages) continue;
             if (of_pages) pages[page_count++] = moves[i].id;
-            else TRY(pass_over(db, moves[i].id, sdb__pager_move_extent(db->pager, moves[i].id),
-                               &v->passed));
+            else TRY(move_extent(v, moves[i].id));
         }
         TRY(sdb__db_move_pages(db, pages, page_count, &v->passed));
     }

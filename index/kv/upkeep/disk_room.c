@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* disk_room.c: see core/disk_room.h. */
+#include "index/kv/core/disk_room.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "engine/base/invariant.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "engine/pager/disk_use.h"
+#include "index/kv/core/background_error.h"
+#include "index/kv/core/no_log.h"
+#include "index/kv/lsm/lsm_room.h"
+#include "index/kv/upkeep/disk_reserve.h"
+#include "index/kv/upkeep/log_budget.h"
+
+enum {
+    CHECKPOINT_PAGES = 4, /* beside the page map: the catalog, the table of named snapshots */
+    DROP_PAGES = 64,
+    DELETE_PAGES = 96,
+    DELETE_SHARE = 32, /* of the content, in addition */
+    DELETE_SHARE_BYTES_MAX = 256 << 20,
+    SMALL_PAGES = 12, /* a small database needs no more than these and SMALL_SHARE for either */
+    SMALL_SHARE = 8,
+    ATTEMPTS_MAX = 4 /* other threads may make pages dirty between them */
+};
+
+static uint64_t lesser(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t excess(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+/* What a level leaves free, apart from the room for a compaction. */
+static uint64_t reserve_bytes(sdb_db *db, const struct disk_use *use, uint64_t content,
+                              enum room_level level)
+{
+    const uint64_t page = sdb__pager_page_size(db->pager);
+    const uint64_t small = SMALL_PAGES * page + content / SMALL_SHARE;
+    const uint64_t deletions =
+        lesser(DELETE_PAGES * page + lesser(content / DELETE_SHARE, DELETE_SHARE_BYTES_MAX), small);
+    uint64_t bytes = use->map_bytes + CHECKPOINT_PAGES * page;
+
+    if (MUTANT(no_disk_reserve)) return 0;
+    if (level > ROOM_DROP) bytes += lesser(DROP_PAGES * page, small);
+    if (level > ROOM_DELETE) bytes += deletions;
+    return level > ROOM_MIXED ? bytes + deletions / 2 : bytes;
+}
+
+/* A handle without a log leaves room for that of the next handle. */
+static uint64_t log_growth(struct wal *wal, uint64_t bytes)
+{
+    return wal ? sdb__wal_growth_bytes(wal, bytes) : UINT64_C(2) * WAL_SEGMENT_LEAST;
+}
+
+bool sdb__disk_room_measure(sdb_db *db, struct room_claim *claim)
+{
+    struct disk_room *room = &db->room;
+    struct wal *wal = atomic_load(&db->wal);
+    /* In this order, a page that is being written counts twice rather than not at all. */
+    const struct disk_use use = sdb__pager_disk_use(db->pager);
+    const uint64_t disk_free = sdb__io_free_space(db->file), held = room->reserve_file_bytes;
+
+    ASSERT_HELD(&db->commit_lock);
+    sdb__log_budget_set(db, wal, disk_free);
+    if (disk_free == UINT64_MAX) { /* unknown, or without a limit */
+        room->credit = room->is_exhausted ? 0 : UINT64_MAX;
+        room->free_bytes = room->total_bytes = 0;
+        room->is_short = false;
+        return !room->is_exhausted || claim->level < ROOM_ADD;
+    }
+    const uint64_t content = sdb__pager_content_bytes(db->pager);
+    const uint64_t log = log_growth(wal, claim->log_bytes);
+    const uint64_t compaction = sdb__lsm_room_to_compact(db);
+    const uint64_t unwritten = MUTANT(dirty_pages_need_no_room) ? 0 : use.unwritten_bytes;
+    const uint64_t owed = unwritten + use.map_bytes + claim->page_bytes + log;
+    const uint64_t whole = reserve_bytes(db, &use, content, ROOM_ADD);
+
+    claim->free_bytes = disk_free + use.gap_bytes;
+    room->free_bytes = excess(claim->free_bytes + held, unwritten) + 1;
+    room->total_bytes = room->free_bytes + content;
+    claim->needed_bytes = owed + excess(reserve_bytes(db, &use, content, claim->level), held) +
+                          (claim->level >= ROOM_DELETE ? compaction : 0);
+    claim->uses_reserve = owed + excess(whole, held) + compaction > claim->free_bytes;
+    const uint64_t spare = excess(claim->free_bytes, owed + excess(2 * (whole + compaction), held));
+
+    room->is_short = !spare;
+    room->credit = room->is_exhausted ? 0 : lesser(spare, excess(disk_free, log)) / 2;
+    if (room->is_exhausted && claim->level == ROOM_ADD) return false;
+    if (log <= disk_free) return claim->needed_bytes <= claim->free_bytes;
+    claim->free_bytes = disk_free; /* the gaps are of no use to the log */
+    return false;
+}
+
+sdb_status sdb__disk_room_refuse(sdb_db *db, const struct room_claim *claim)
+{
+    static const char *const advice[] = {
+        [ROOM_DROP] = "free some space on that disk",
+        [ROOM_REWRITE] = "delete data or named snapshots, or free some space on that disk",
+        [ROOM_DELETE] = "delete in smaller batches, empty or drop a whole table or index, or free "
+                        "some space on that disk",
+        [ROOM_MIXED] = "delete data in small batches, or free some space on that disk",
+        [ROOM_ADD] = "delete data, or free some space on that disk"};
+
+    return sdb__status_system(
+        ENOSPC, FAIL(SDB_FULL,
+                     "%s: No space left on device: this change needs %" PRIu64 " KiB, including "
+                     "the reserve for deletions, and %" PRIu64 " KiB are free: %s",
+                     db->path, (claim->needed_bytes + 1023) / 1024, claim->free_bytes / 1024,
+                     advice[claim->level]));
+}
+
+sdb_status sdb__disk_room_recover(sdb_db *db, const struct room_claim *claim, unsigned attempt)
+{
+    const bool may_use_file = claim->level < ROOM_ADD && db->room.reserve_file_bytes;
+
+    if (attempt == ATTEMPTS_MAX ||
+        (attempt && !may_use_file && !sdb__pager_dirty_bytes(db->pager)))
+        return sdb__disk_room_refuse(db, claim);
+    TRY(sdb__db_checkpoint(db, false));
+    if (attempt && may_use_file) {
+        (void)pthread_mutex_lock(&db->checkpoint_lock);
+        sdb__disk_reserve_return(db);
+        (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__disk_room_require(sdb_db *db, enum room_level level, uint64_t page_bytes)
+{
+    struct room_claim claim = {level, .page_bytes = page_bytes};
+
+    if (db->is_memory) return SDB_OK;
+    for (unsigned attempt = 0;; attempt++) {
+        (void)pthread_mutex_lock(&db->commit_lock);
+        const bool fits =
+            (page_bytes && disk_room_spend(db, page_bytes)) || sdb__disk_room_measure(db, &claim);
+
+        (void)pthread_mutex_unlock(&db->commit_lock);
+        if (fits) return SDB_OK;
+        TRY(sdb__disk_room_recover(db, &claim, attempt));
+    }
+}
+
+static sdb_status checkpoint_or_report(sdb_db *db)
+{
+    return sdb__background_result(db, SDB_BACKGROUND_CHECKPOINT, sdb__db_checkpoint(db, false));
+}
+
+void sdb__disk_room_reclaim(sdb_db *db)
+{
+    if (disk_is_short(db)) ASIDE(checkpoint_or_report(db));
+}
+
+/* If this fails, the space stays in the file, and the claim that misses it is refused. */
+static void release_gaps(sdb_db *db)
+{
+    ASIDE(sdb__pager_release_gaps(db->pager));
+}
+
+bool sdb__disk_room_release(sdb_db *db)
+{
+    const uint64_t before = sdb__io_free_space(db->file);
+    const bool had_file = db->room.reserve_file != NULL;
+
+    ASSERT_HELD(&db->checkpoint_lock);
+    sdb__disk_reserve_return(db);
+    if (before == UINT64_MAX || (db->recovers_in_memory && !db_has_begun_commits(db)))
+        return had_file; /* it may be writing to an overlay */
+    const uint64_t gaps = sdb__pager_disk_use(db->pager).gap_bytes;
+
+    release_gaps(db);
+    return had_file || sdb__io_free_space(db->file) > before ||
+           sdb__pager_disk_use(db->pager).gap_bytes > gaps;
+}
+
+void sdb__disk_room_after_checkpoint(sdb_db *db, sdb_status status, bool is_last)
+{
+    ASSERT_HELD(&db->checkpoint_lock);
+    if (status == SDB_FULL) db->room.credit = 0;
+    /* A quota may not show in the free space. Without a log, nothing else stops the commits. */
+    if (status == SDB_OK || (status == SDB_FULL && db->is_unlogged))
+        db->room.is_exhausted = status == SDB_FULL;
+    if (status != SDB_OK || db->is_memory) return;
+    if (disk_is_short(db)) release_gaps(db);
+    if (is_last) return;
+    const struct disk_use use = sdb__pager_disk_use(db->pager);
+    const uint64_t content = sdb__pager_content_bytes(db->pager);
+
+    sdb__disk_reserve_adjust(db, reserve_bytes(db, &use, content, ROOM_MIXED),
+                             use.unwritten_bytes + use.map_bytes + log_growth(NULL, 0));
+}
+
+/* A replay writes what was in the cache, and what the file's gaps hold. It may use holes for it. */
+void sdb__disk_room_before_replay(sdb_db *db)
+{
+    struct pager_stats stats;
+
+    if (db->recovers_in_memory || MUTANT(replay_keeps_stale_blocks)) return;
+    sdb__pager_stats(db->pager, &stats);
+    if (sdb__io_free_space(db->file) >=
+        sdb__cache_bytes(db) + excess(stats.file_bytes, stats.used_bytes))
+        return;
+    release_gaps(db);
+}
