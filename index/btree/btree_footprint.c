@@ -33,7 +33,7 @@ static sdb_status touch(struct btree_footprint *f, uint64_t id, uint64_t left,
     if ((*out_page = find_page(f, id)) != NULL) return SDB_OK;
     *out_page = sdb__arena_alloc(&f->arena, sizeof **out_page);
     if (!*out_page) return SDB_NOMEM;
-    **out_page = (struct touched_page){left};
+    **out_page = (struct touched_page){.left = left};
     return sdb_table_put(f->pages, (sdb_slice){&id, sizeof id}, *out_page, NULL);
 }
 

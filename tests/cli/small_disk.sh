@@ -34,4 +34,36 @@ head -n 602 fill.sql >first.sql
 run unshare -rm sh -c 'mount -t tmpfs -o size=32m tmpfs small &&
     "$1" small/t.sdb <first.sql 2>/dev/null; "$1" small/t.sdb <second.sql' sh "$sdb"
 is "$status:$out$err" 0:1 "so does the next process"
+
+# An index on random text makes a page dirty for nearly each row.
+add="INSERT INTO t(k, v) SELECT hex(randomblob(24)), randomblob(300) FROM generate_series"
+# recovers ENGINE MIB RESTARTS REMEDY: fills a disk, and then runs the lines of REMEDY.
+recovers()
+{
+    {
+        echo ".bail off"
+        echo "CREATE TABLE t(id INTEGER PRIMARY KEY, k, v) $1; CREATE INDEX i ON t(k);"
+        yes "$add(1, 100);" | head -n $(($2 * 30))
+        yes "$add(1, 3);" | head -n 100
+    } >first.sql
+    printf '.bail on\n%s\n%s\n' "$4" "$add(1, 100); SELECT 'freed';" >second.sql
+    if [ "$3" = no ]; then
+        cat second.sql >>first.sql
+        : >second.sql
+    fi
+    # shellcheck disable=SC2016 # the inner shell expands it
+    run unshare -rm sh -c 'mount -t tmpfs -o "size=$2m" tmpfs small &&
+        "$1" small/t.sdb <first.sql; "$1" small/t.sdb <second.sql' sh "$sdb" "$2"
+    like "$out:$err" "freed:*No space left*" \
+        "$(echo "$4" | head -n 1 | cut -c 1-25) frees $2 MiB (${1:-B+tree}, restart: $3)"
+}
+batches=$(yes "DELETE FROM t WHERE id IN (SELECT id FROM t ORDER BY id LIMIT 20);" | head -n 100)
+for engine in "" "ENGINE = LSM"; do
+    for restarts in no yes; do
+        recovers "$engine" 9 $restarts "$batches"
+        recovers "$engine" 4 $restarts "DELETE FROM t;"
+        recovers "$engine" 5 $restarts "DROP TABLE t; CREATE TABLE t(k, v);"
+        recovers "$engine" 7 $restarts "DROP INDEX i; VACUUM;"
+    done
+done
 done_testing

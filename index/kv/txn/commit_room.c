@@ -64,7 +64,7 @@ static sdb_status count_op(void *context, const struct kv_op *op)
 
 static sdb_status find_level(const struct commit *c, enum room_level *out_level)
 {
-    struct census census = {c->db};
+    struct census census = {.db = c->db};
 
     TRY(each_op(c, count_op, &census));
     if (census.drops && !census.puts) *out_level = ROOM_DROP;
@@ -149,7 +149,8 @@ static sdb_status add_op(void *context, const struct kv_op *op)
 
 static sdb_status count_page_bytes(const struct commit *c, uint64_t *out_bytes)
 {
-    struct estimate e = {c->db, has_other_readers(c), {c->db->allocator}, COMMIT_PAGES, 0};
+    struct estimate e = {c->db, has_other_readers(c), {.allocator = c->db->allocator},
+                         .pages = COMMIT_PAGES};
     const sdb_status status = each_op(c, add_op, &e);
 
     if (status == SDB_OK)
@@ -172,7 +173,8 @@ sdb_status sdb__commit_measure_room(const struct commit *c, struct room_claim *c
 
     ASSERT_HELD(&db->commit_lock);
     if (pages > all_pages || (w->range_ops && has_other_readers(c))) pages = all_pages;
-    *claim = (struct room_claim){ROOM_ADD, bytes, pages + bytes * (SPACE_PER_OP_BYTE - 1)};
+    *claim = (struct room_claim){ROOM_ADD, .log_bytes = bytes,
+                                 .page_bytes = pages + bytes * (SPACE_PER_OP_BYTE - 1)};
     if (!w->spill && disk_room_spend(db, claim->log_bytes + claim->page_bytes)) return SDB_OK;
     const bool fits = sdb__disk_room_measure(db, claim);
 

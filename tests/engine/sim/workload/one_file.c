@@ -261,6 +261,7 @@ void run_on_one_file(void)
     world->phase = PHASE_END;
     for (unsigned i = 0; i < nemesis->count; i++) await_process(nemesis->participants[i].process);
     run_to_end("verifier", verify_database);
+    if (sim_flag("fills_disk", 10)) run_disk_filler();
     if (sim_flag("rekey", 15)) run_key_change();
     else if (sim_flag("damaged_blocks", 12)) run_with_damage();
 }

@@ -17,7 +17,7 @@ struct world *world;
 static sdb_encryption_key *secret;
 static sdb_memory_budget *budget;
 
-static uint32_t chosen_page_size(void)
+uint32_t world_page_size(void)
 {
     return 4096u << (sim_knob_scale("page_size", 1, 5) - 1);
 }
@@ -37,7 +37,7 @@ void world_enter(struct world *shared)
         REQUIRE(sdb_encryption_key_from_bytes(key, SDB_RAW_KEY_BYTES, &secret));
     /* It has room for all handles that a process may have at once. */
     if (shares_memory())
-        REQUIRE(sdb_memory_budget_new(UINT64_C(32) * (512 * KIB + 64 * chosen_page_size()),
+        REQUIRE(sdb_memory_budget_new(UINT64_C(32) * (512 * KIB + 64 * world_page_size()),
                                       &budget));
 }
 
@@ -228,7 +228,7 @@ sdb_options world_options(unsigned flags)
 
     options.flags = flags | (sim_flag("no_threads", 12) ? SDB_OPEN_NO_THREADS : 0);
     if (sim_flag("replicate_appends", 60)) options.flags |= SDB_OPEN_REPLICATE_APPENDS;
-    options.page_size = chosen_page_size();
+    options.page_size = world_page_size();
     options.cache_bytes =
         kib_knob("cache_kib", 1024, 2047) * (sim_flag("large_cache", 15) ? 16 : 1);
     options.checkpoint_bytes = kib_knob("checkpoint_kib", 8, 4096);

@@ -166,6 +166,7 @@ void require_ok(const char *call, sdb_status status);
 
 /* The options that the seed has chosen. They need no cleanup, except through world_leave. */
 sdb_options world_options(unsigned flags);
+uint32_t world_page_size(void);
 /* Frees what world_options has created. */
 void world_leave(void);
 /* Creates a keyspace with the engine and compression that the seed chooses for this name. */
@@ -240,6 +241,8 @@ void run_on_one_file(void);
 /* The last step of that may be one of these (key_change.c, damaged_blocks.c). */
 void run_key_change(void);
 void run_with_damage(void);
+/* Before that, another database may fill the disk (storage/disk_filler.c). */
+void run_disk_filler(void);
 void run_replicated(void);
 
 #endif
