@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/keyspace_hold.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 
 enum {
@@ -96,5 +97,6 @@ static sdb_status compact_for_space(sdb_db *db)
 
 void sdb__lsm_free_space(sdb_db *db)
 {
+    if (sdb__share_is_deposed(db)) return;
     ASIDE(sdb__background_result(db, SDB_BACKGROUND_COMPACTION, compact_for_space(db)));
 }

@@ -154,8 +154,8 @@ static void apply_remedy(struct filling *f, enum remedy remedy)
     } else {
         REQUIRE(sdb_keyspace_drop(f->index));
         REQUIRE(sdb_keyspace_drop(f->rows));
-        REQUIRE(sdb_keyspace_open(f->client.db, "filled_rows", , &f->rows));
-        REQUIRE(sdb_keyspace_open(f->client.db, "filled_index", , &f->index));
+        REQUIRE(sdb_keyspace_open(f->client.db, "filled_rows", 0, &f->rows));
+        REQUIRE(sdb_keyspace_open(f->client.db, "filled_index", 0, &f->index));
     }
 }
 
