@@ -373,12 +373,17 @@ void sdb__wal_stats(struct wal *wal, struct wal_stats *out_stats)
     pthread_mutex_unlock(&wal->mutex);
 }
 
+static unsigned spares_max_locked(const struct wal *wal)
+{
+    return wal->saves_space ? 1 : WAL_SPARES;
+}
+
 static bool keep_as_spare_locked(struct wal *wal, struct wal_segment *segment)
 {
     if (wal->avoids_reuse) return false;
     if (segment->file_bytes < wal->made_bytes) return false; /* the log has outgrown it */
     if (segment->file_bytes > wal->segment_bytes) return false;
-    for (unsigned i = 0; i < WAL_SPARES; i++) {
+    for (unsigned i = 0; i < spares_max_locked(wal); i++) {
         if (wal->spares[i]) continue;
         wal->spares[i] = segment;
         return true;
@@ -398,7 +403,9 @@ static struct wal_segment *detach_locked(struct wal *wal, uint64_t lsn)
 
     ASSERT_HELD(&wal->mutex);
     for (unsigned i = 0; i < WAL_SPARES; i++) {
-        if (!wal->spares[i] || wal->spares[i]->file_bytes <= wal->segment_bytes) continue;
+        if (!wal->spares[i] ||
+            (wal->spares[i]->file_bytes <= wal->segment_bytes && i < spares_max_locked(wal)))
+            continue;
         wal->spares[i]->next = gone;
         gone = wal->spares[i];
         wal->spares[i] = NULL;

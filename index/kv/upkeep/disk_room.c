@@ -41,7 +41,8 @@ static uint64_t reserve_bytes(sdb_db *db, const struct disk_use *use, uint64_t c
                               enum room_level level)
 {
     const uint64_t page = sdb__pager_page_size(db->pager);
-    const uint64_t small = SMALL_PAGES * page + content / SMALL_SHARE;
+    const uint64_t small =
+        lesser(SMALL_PAGES * page + content / SMALL_SHARE, CHECKPOINT_PAGES * page + content);
     const uint64_t deletions =
         lesser(DELETE_PAGES * page + lesser(content / DELETE_SHARE, DELETE_SHARE_BYTES_MAX), small);
     uint64_t bytes = use->map_bytes + CHECKPOINT_PAGES * page;
