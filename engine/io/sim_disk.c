@@ -291,12 +291,20 @@ void sdb__sim_disk_free(struct sim_disk *disk)
     sdb__mem_free(disk->allocator, disk);
 }
 
+/* A removed file frees its space at once, although a crash may still bring it back. */
+static bool takes_space(const struct sim_disk *disk, const struct sim_node *node)
+{
+    for (size_t i = 0; i < disk->cached.count; i++)
+        if (disk->cached.names[i].node == &node->base) return true;
+    return node->base.is_locked || node->base.readers;
+}
+
 uint64_t sdb__sim_disk_used(const struct sim_disk *disk)
 {
     uint64_t used = 0;
 
     for (const struct sim_node *node = disk->nodes; node; node = node->next)
-        used += (uint64_t)node->cached.present * SIM_CHUNK;
+        if (takes_space(disk, node)) used += (uint64_t)node->cached.present * SIM_CHUNK;
     return used;
 }
 

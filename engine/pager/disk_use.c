@@ -20,6 +20,8 @@ struct disk_use sdb__pager_disk_use(struct pager *p)
     pages += p->changes.used_cells < p->next_id ? p->changes.used_cells : p->next_id;
     use.map_bytes = (p->next_id / p->map.per_chunk + 2) *
                     (map_chunk_bytes(p->map.per_chunk, p->map.has_seals) + SPACE_BLOCK);
+    use.frees_replaced = !p->map.space.held.end && !p->map.space.floor && !p->pins &&
+                         !p->map.packed;
     if (p->map.space.fills_gaps && !p->map.space.keeps_zeros && !p->map.space.append)
         use.gap_bytes = sdb__space_count_gaps(&p->map.space, page_size / SPACE_BLOCK) * page_size;
     (void)pthread_mutex_unlock(&p->map_lock);

@@ -9,6 +9,7 @@ struct disk_use {
     uint64_t unwritten_bytes; /* at most: dirty pages and extents, and pages with buffered puts */
     uint64_t map_bytes;       /* of the whole page map, which a checkpoint may have to write */
     uint64_t gap_bytes;       /* free pages that cannot become holes, and are reused first */
+    bool frees_replaced;      /* a checkpoint frees all the disk space of a page's old copy */
 };
 
 /* Any thread may call these two. */

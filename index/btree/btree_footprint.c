@@ -14,6 +14,7 @@ enum { LAYER_PAGES = 2, DEPTH_MAX = 64 };
 
 struct touched_page {
     uint64_t left;    /* its neighbor under the same parent, or PAGE_NONE */
+    size_t added_bytes;
     unsigned deleted; /* so many keys at its start, in this order */
     bool may_split, is_emptied;
 };
@@ -37,20 +38,27 @@ static sdb_status touch(struct btree_footprint *f, uint64_t id, uint64_t left,
     return sdb_table_put(f->pages, (sdb_slice){&id, sizeof id}, *out_page, NULL);
 }
 
+static void add_cell(struct touched_page *page, struct node node, size_t bytes)
+{
+    page->added_bytes += bytes;
+    page->may_split |= page->added_bytes > sdb__node_room(node);
+}
+
 static void change_leaf(struct touched_page *page, struct node leaf, struct bytes key,
-                        enum footprint_change change)
+                        enum footprint_change change, size_t cell_bytes)
 {
     bool is_found;
     const unsigned slot = sdb__node_search(leaf, key, &is_found);
 
     if (change == FOOTPRINT_PUT || (change == FOOTPRINT_REPLACE && !is_found))
-        page->may_split = true;
+        add_cell(page, leaf, cell_bytes);
     if (change == FOOTPRINT_DELETE && is_found && slot == page->deleted)
         page->is_emptied = ++page->deleted == node_count(leaf);
 }
 
 sdb_status sdb__btree_footprint_add(struct btree_footprint *f, const struct btree *tree,
-                                    struct bytes key, enum footprint_change change)
+                                    struct bytes key, enum footprint_change change,
+                                    size_t cell_bytes)
 {
     const uint32_t page_size = sdb__pager_page_size(tree->pager);
     const size_t key_max = btree_key_most(page_size);
@@ -71,11 +79,14 @@ sdb_status sdb__btree_footprint_add(struct btree_footprint *f, const struct btre
         const struct node node = {page.data, page_size};
 
         if (node_level(node) == 0) {
-            change_leaf(touched, node, key, change);
+            change_leaf(touched, node, key, change, cell_bytes);
             id = PAGE_NONE;
         } else {
             const unsigned slot = sdb__node_route(node, key, false);
 
+            /* Further separators come with further splits, whose cells pay for them. */
+            if (change != FOOTPRINT_DELETE && !touched->added_bytes)
+                add_cell(touched, node, 2 * key_max);
             left = slot ? node_child(node, slot - 1) : PAGE_NONE;
             id = node_child(node, slot);
         }
@@ -86,12 +97,12 @@ sdb_status sdb__btree_footprint_add(struct btree_footprint *f, const struct btre
 
 static bool disappears(const struct touched_page *page)
 {
-    return page && page->is_emptied && !page->may_split;
+    return page && page->is_emptied && !page->added_bytes;
 }
 
-uint64_t sdb__btree_footprint_pages(const struct btree_footprint *f)
+struct footprint_pages sdb__btree_footprint_pages(const struct btree_footprint *f)
 {
-    uint64_t pages = f->layer_pages;
+    struct footprint_pages pages = {.added = f->layer_pages};
     sdb_table_walk walk = {0};
     sdb_slice key;
     void *value;
@@ -99,8 +110,9 @@ uint64_t sdb__btree_footprint_pages(const struct btree_footprint *f)
     while (f->pages && sdb_table_next(f->pages, &walk, &key, &value)) {
         const struct touched_page *page = value;
 
-        if (!disappears(page)) pages += page->may_split ? 2 : 1;
-        else if (!disappears(find_page(f, page->left))) pages += 2;
+        if (!disappears(page)) pages.rewritten++;
+        else if (!disappears(find_page(f, page->left))) pages.rewritten += 2;
+        pages.added += page->may_split;
     }
     return pages;
 }

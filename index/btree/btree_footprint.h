@@ -22,12 +22,16 @@ struct btree_footprint {
     uint64_t layer_pages;
 };
 
+struct footprint_pages {
+    uint64_t rewritten, added;
+};
+
 /* Reads the path to `key`. The tree must not change until the last call. */
 SDB_MUST_USE sdb_status sdb__btree_footprint_add(struct btree_footprint *footprint,
                                                  const struct btree *tree, struct bytes key,
-                                                 enum footprint_change change);
-/* The pages that stay dirty, with one split of each. More splits need room for their cells. */
-uint64_t sdb__btree_footprint_pages(const struct btree_footprint *footprint);
+                                                 enum footprint_change change, size_t cell_bytes);
+/* The pages that stay dirty, with at most one split of each. More need room for their cells. */
+struct footprint_pages sdb__btree_footprint_pages(const struct btree_footprint *footprint);
 void sdb__btree_footprint_done(struct btree_footprint *footprint);
 
 #endif

@@ -8,7 +8,8 @@
  *
  * Invariant: after each change, the disk has room for the next checkpoint, for two log segments,
  * and for the reserve that the change's level must leave. Each level leaves more than the one
- * before, so what frees space can go on when what takes space has been refused.
+ * before, so what frees space can go on when what takes space has been refused. New copies of
+ * existing pages may borrow from the reserve, since their checkpoint frees the old ones.
  *
  * A measurement grants a *credit* of half the space that is not needed. A change subtracts a cheap
  * upper bound of its cost, and only an exhausted credit causes a system call. The disk is *short*
@@ -34,6 +35,7 @@ enum room_level {
 struct room_claim {
     enum room_level level;
     uint64_t log_bytes, page_bytes; /* upper bounds of what is not on the disk yet */
+    uint64_t replaced_bytes;        /* of page_bytes: the checkpoint frees as much again */
     /* Results of a measurement. */
     uint64_t needed_bytes, free_bytes;
     bool uses_reserve; /* it would not have fitted at ROOM_ADD */

@@ -105,7 +105,8 @@ static sdb_status add_tombstones(struct estimate *e, sdb_keyspace *keyspace, con
 
         if (upper && compare_bytes(key.data, key.size, upper->data, upper->size) >= 0) break;
         e->cell_bytes += key.size + CELL_BYTES;
-        status = sdb__btree_footprint_add(&e->footprint, &keyspace->tree, key, FOOTPRINT_REPLACE);
+        status = sdb__btree_footprint_add(&e->footprint, &keyspace->tree, key, FOOTPRINT_REPLACE,
+                                          key.size + CELL_BYTES);
         if (status != SDB_OK) break;
     }
     sdb__scan_done(&scan);
@@ -138,24 +139,29 @@ static sdb_status add_op(void *context, const struct kv_op *op)
     }
     const struct lsm *lsm = keyspace ? keyspace->lsm : NULL;
     const enum footprint_change change = is_put ? FOOTPRINT_PUT : FOOTPRINT_DELETE;
+    const size_t cell_bytes = op->key.size + CELL_BYTES + (is_large ? 0 : op->value.size);
 
-    if (is_put || lsm) e->cell_bytes += op->key.size + CELL_BYTES + (is_large ? 0 : op->value.size);
+    if (is_put || lsm) e->cell_bytes += cell_bytes;
     if (!keyspace) return SDB_OK;
     if (lsm && (is_large || lsm->has_large))
-        TRY(sdb__btree_footprint_add(&e->footprint, &lsm->large->tree, op->key, change));
+        TRY(sdb__btree_footprint_add(&e->footprint, &lsm->large->tree, op->key, change,
+                                     cell_bytes));
     return sdb__btree_footprint_add(&e->footprint, &keyspace->tree, op->key,
-                                    lsm && !is_put ? FOOTPRINT_REPLACE : change);
+                                    lsm && !is_put ? FOOTPRINT_REPLACE : change,
+                                    op->code == OP_MERGE ? page_size : cell_bytes);
 }
 
-static sdb_status count_page_bytes(const struct commit *c, uint64_t *out_bytes)
+static sdb_status count_pages(const struct commit *c, struct room_claim *claim)
 {
     struct estimate e = {c->db, has_other_readers(c), {.allocator = c->db->allocator},
                          .pages = COMMIT_PAGES};
     const sdb_status status = each_op(c, add_op, &e);
+    const struct footprint_pages pages = sdb__btree_footprint_pages(&e.footprint);
+    const uint64_t page_size = sdb__pager_page_size(c->db->pager);
 
-    if (status == SDB_OK)
-        *out_bytes = (e.pages + sdb__btree_footprint_pages(&e.footprint)) *
-                         sdb__pager_page_size(c->db->pager) + 2 * e.cell_bytes;
+    claim->replaced_bytes = pages.rewritten * page_size;
+    claim->page_bytes =
+        claim->replaced_bytes + (e.pages + pages.added) * page_size + 2 * e.cell_bytes;
     sdb__btree_footprint_done(&e.footprint);
     return status;
 }
@@ -181,6 +187,6 @@ sdb_status sdb__commit_measure_room(const struct commit *c, struct room_claim *c
     if ((fits && !disk_is_short(db)) || c->kind->is_decided) return SDB_OK;
     TRY(find_level(c, &claim->level));
     if (fits) return SDB_OK;
-    TRY(count_page_bytes(c, &claim->page_bytes));
+    TRY(count_pages(c, claim));
     return sdb__disk_room_measure(db, claim) ? SDB_OK : SDB_END;
 }

@@ -85,8 +85,14 @@ bool sdb__disk_room_measure(sdb_db *db, struct room_claim *claim)
     claim->free_bytes = disk_free + use.gap_bytes;
     room->free_bytes = excess(claim->free_bytes + held, unwritten) + 1;
     room->total_bytes = room->free_bytes + content;
-    claim->needed_bytes = owed + excess(reserve_bytes(db, &use, content, claim->level), held) +
-                          (claim->level >= ROOM_DELETE ? compaction : 0);
+    const uint64_t returned = use.frees_replaced ? claim->replaced_bytes : 0;
+    const enum room_level lender = claim->level < ROOM_REWRITE ? claim->level : ROOM_REWRITE;
+    const uint64_t during = owed + excess(reserve_bytes(db, &use, content, lender), held);
+    const uint64_t after = owed - returned + (claim->level >= ROOM_DELETE ? compaction : 0) +
+                           excess(reserve_bytes(db, &use, content, claim->level), held);
+
+    assert(claim->replaced_bytes <= claim->page_bytes);
+    claim->needed_bytes = during > after ? during : after;
     claim->uses_reserve = owed + excess(whole, held) + compaction > claim->free_bytes;
     const uint64_t spare = excess(claim->free_bytes, owed + excess(2 * (whole + compaction), held));
 
