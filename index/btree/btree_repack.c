@@ -182,7 +182,6 @@ static sdb_status absorb(const struct btree *tree, const struct page *parent, un
 static sdb_status fill_from_right(const struct btree *tree, struct btree_repack *r,
                                   struct window *w, struct page *left)
 {
-    const struct node parent = node_of(tree, &w->parent);
     struct page right;
     uint8_t *scratch;
     sdb_status status;
@@ -199,8 +198,7 @@ static sdb_status fill_from_right(const struct btree *tree, struct btree_repack 
     if (status == SDB_OK) *(r->level ? &r->has_merged_inner : &r->has_merged_leaves) = true;
     if (status != SDB_END) return status;
     status = SDB_OK;
-    if (r->level == 0 && sdb__node_room(parent) > key_max(tree) + NODE_SLOT + NODE_CHILD)
-        status = sdb__btree_shift(tree, &w->parent, w->slot, left, &right, false);
+    if (r->level == 0) status = sdb__btree_shift(tree, &w->parent, w->slot, left, &right, false);
     unlatch(tree, left, true);
     *left = right;
     w->slot++;
