@@ -296,7 +296,7 @@ static bool takes_space(const struct sim_disk *disk, const struct sim_node *node
 {
     for (size_t i = 0; i < disk->cached.count; i++)
         if (disk->cached.names[i].node == &node->base) return true;
-    return node->base.is_locked || node->base.readers;
+    return node->opens > 0;
 }
 
 uint64_t sdb__sim_disk_used(const struct sim_disk *disk)

@@ -42,6 +42,7 @@ struct sim_node {
     struct ram_image cached, durable;
     struct sim_record *first, **last;
     size_t records;
+    unsigned opens;
     struct sim_node *copy; /* while the disk is copied */
 };
 

@@ -139,6 +139,7 @@ static sdb_status open_locked(struct sim_io *io, const char *path, unsigned flag
     file->generation = io->generation;
     if (place.node) {
         file->node = (struct sim_node *)place.node;
+        file->node->opens++;
         sdb__ram_ref(place.node);
         return SDB_OK;
     }
@@ -150,6 +151,7 @@ static sdb_status open_locked(struct sim_io *io, const char *path, unsigned flag
         return status;
     }
     file->node = node;
+    node->opens = 1;
     return SDB_OK;
 }
 
@@ -178,6 +180,7 @@ static void sim_close(struct io_file *base)
     struct sim_io *io = lock_io(base->io);
 
     sdb__ram_unlock(&file->node->base, &file->hold);
+    file->node->opens--;
     sdb__ram_unref(&file->node->base);
     unlock_io(io);
     sdb__mem_free(io->base.allocator, file);
