@@ -136,7 +136,7 @@ static sdb_status shift(const struct btree *tree, const struct page *parent, uns
     for (unsigned i = at; i < row.left_count; i++) moved += row_bytes(&row, i);
     if (moved < l.size / 32) return SDB_OK; /* as full as it will be */
     part = part_at(&row, at, room);
-    if (part.size > node_prefix_size(p) + node_suffix(p, slot).size + sdb__node_room(p))
+    if (part.size > node_prefix_size(p) + node_suffix(p, slot + 1).size + sdb__node_room(p))
         return SDB_OK; /* the parent cannot take a longer separator */
     if (!build(&row, at, part, new_left, new_right)) return SDB_OK;
     TRY(sdb__pager_dirty(tree->pager, parent));
