@@ -56,6 +56,8 @@ static inline bool disk_is_short(const sdb_db *db)
     return atomic_load_explicit(&db->room.is_short, memory_order_relaxed);
 }
 
+/* What a level leaves free beside the page map and room to compact. All sizes are in bytes. */
+uint64_t sdb__disk_room_reserve(uint64_t page, uint64_t content, enum room_level level);
 /* Measures the disk, renews the credit, and returns whether the claim fits. Under commit_lock. */
 bool sdb__disk_room_measure(sdb_db *db, struct room_claim *claim);
 /* Returns SDB_FULL, with the message for a claim that has not fitted. */

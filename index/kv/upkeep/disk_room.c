@@ -36,21 +36,24 @@ static uint64_t excess(uint64_t a, uint64_t b)
     return a > b ? a - b : 0;
 }
 
-/* What a level leaves free, apart from the room for a compaction. */
-static uint64_t reserve_bytes(sdb_db *db, const struct disk_use *use, uint64_t content,
-                              enum room_level level)
+uint64_t sdb__disk_room_reserve(uint64_t page, uint64_t content, enum room_level level)
 {
-    const uint64_t page = sdb__pager_page_size(db->pager);
     const uint64_t small =
         lesser(SMALL_PAGES * page + content / SMALL_SHARE, CHECKPOINT_PAGES * page + content);
     const uint64_t deletions =
         lesser(DELETE_PAGES * page + lesser(content / DELETE_SHARE, DELETE_SHARE_BYTES_MAX), small);
-    uint64_t bytes = use->map_bytes + CHECKPOINT_PAGES * page;
+    uint64_t bytes = CHECKPOINT_PAGES * page;
 
-    if (MUTANT(no_disk_reserve)) return 0;
     if (level > ROOM_DROP) bytes += lesser(DROP_PAGES * page, small);
     if (level > ROOM_DELETE) bytes += deletions;
     return level > ROOM_MIXED ? bytes + deletions / 2 : bytes;
+}
+
+static uint64_t reserve_bytes(sdb_db *db, const struct disk_use *use, uint64_t content,
+                              enum room_level level)
+{
+    if (MUTANT(no_disk_reserve)) return 0;
+    return use->map_bytes + sdb__disk_room_reserve(sdb__pager_page_size(db->pager), content, level);
 }
 
 /* A handle without a log leaves room for that of the next handle. */

@@ -15,7 +15,7 @@
 #include <sys/resource.h>
 
 #include "engine/base/status.h"
-#include "index/kv/core/database.h"
+#include "index/kv/core/disk_room.h"
 #include "wal/wal.h"
 
 enum {
@@ -84,8 +84,10 @@ static uint64_t page_room_beside_log(const sdb_db *db, const struct room *room, 
     const uint64_t limit = db->options.log_limit_bytes;
     const uint64_t archived = db->archive || db->owner_archives ? bytes : 0;
     const uint64_t log = (bytes < limit ? bytes : limit) + archived;
+    const uint64_t reserve = sdb__disk_room_reserve(room->page_size, room->used_bytes, ROOM_ADD);
 
-    return page_room(room, minus(room->free_bytes, log + log / SPARE_SHARE + SPARE_LOG_BYTES));
+    return page_room(room,
+                     minus(room->free_bytes, log + log / SPARE_SHARE + SPARE_LOG_BYTES + reserve));
 }
 
 sdb_status sdb__erasure_room(sdb_db *db, uint64_t *out_bytes)
