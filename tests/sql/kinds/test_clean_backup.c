@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "engine/io/overlay.h"
-#include "index/kv/core/database.h"
+#include "index/kv/core/disk_room.h"
 #include "index/kv/extras/clean_copy.h"
 #include "sql-lite-frontend/api/clean_dump.h"
 #include "tests/index/kv/admin/byte_search.h"
@@ -333,8 +333,11 @@ START_TEST(holes_are_no_room_for_a_purge)
 
     db = kv_open(io, &options);
     OK(sdb_vacuum(db, SDB_VACUUM_HOLES, NULL, NULL));
+    const sdb_stats stats = kv_stats(db);
+
     OK(sdb_close(db));
-    leave_free(io, (uint64_t)(1800 + 150 * _i) * KIB);
+    leave_free(io, sdb__disk_room_reserve(stats.page_size, stats.used_bytes, ROOM_ADD) +
+                       (uint64_t)(1800 + 150 * _i) * KIB);
     db = kv_open(io, &options);
     OK(sdb_sql_open(db, NULL, &sql));
     GIVES("VACUUM; INSERT INTO o VALUES (1); SELECT count(*) FROM t('word7')", "1");
