@@ -215,8 +215,27 @@ START_TEST(recovery_has_room_after_any_commit)
 }
 END_TEST
 
-/* Replaying the values takes the space that their first copies still have. */
-START_TEST(replay_reuses_the_space_of_unfinished_work)
+/* The log stays tiny, so only the dirty pages can cause a checkpoint in time. */
+START_TEST(small_commits_to_many_pages_can_be_stored)
+{
+    sdb_options options = kv_options(8192);
+
+    options.cache_bytes = UINT64_C(64) * MIB;
+    struct table t = create_table(SDB_ENGINE_BTREE,
+                                  (struct sim_faults){.capacity = UINT64_C(12) * MIB}, options);
+
+    fill(&t);
+    OK(sdb_keyspace_drop(kv_keyspace(t.db, "index")));
+    t.has_index = false;
+    t.value_size = 0;
+    for (uint64_t row = 0; row < t.end; row += 30) MUST(change_rows(&t, row, 1, 1, true));
+    restart(&t, KILL);
+    expect_count(&t, t.end);
+    free_table(&t);
+}
+END_TEST
+
+START_TEST(largest_commit_that_fits_survives_a_crash)
 {
     sdb_options options = kv_options(4096);
     struct table t = create_table(SDB_ENGINE_BTREE,
@@ -321,7 +340,8 @@ int main(void)
     tcase_set_timeout(tests, 120);
     tcase_add_loop_test(tests, full_database_is_freed_from_inside, 0, 2 * RESTARTS * REMEDIES);
     tcase_add_loop_test(tests, recovery_has_room_after_any_commit, 0, 4);
-    tcase_add_test(tests, replay_reuses_the_space_of_unfinished_work);
+    tcase_add_test(tests, small_commits_to_many_pages_can_be_stored);
+    tcase_add_test(tests, largest_commit_that_fits_survives_a_crash);
     tcase_add_test(tests, deletion_that_cannot_be_stored_is_refused_whole);
     tcase_add_loop_test(tests, growing_updates_leave_room_for_deletions, 0, 2);
     tcase_add_loop_test(tests, snapshot_that_holds_the_disk_can_be_dropped, 0, 2);

@@ -3,7 +3,6 @@
 #include "index/kv/lsm/lsm_room.h"
 
 #include "engine/base/invariant.h"
-#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/keyspace_hold.h"
@@ -50,7 +49,7 @@ uint64_t sdb__lsm_room_to_compact(sdb_db *db)
     uint64_t most = 0;
 
     ASSERT_HELD(&db->commit_lock);
-    for (size_t i = 0; i < db->keyspace_count && !MUTANT(no_room_for_compaction); i++) {
+    for (size_t i = 0; i < db->keyspace_count; i++) {
         const sdb_keyspace *keyspace = db->keyspaces[i];
         const uint64_t bytes =
             keyspace->lsm && !atomic_load(&keyspace->dropped) ? room_to_compact(keyspace->lsm) : 0;

@@ -211,7 +211,7 @@ void sdb__disk_room_before_replay(sdb_db *db)
 {
     struct pager_stats stats;
 
-    if (db->recovers_in_memory || MUTANT(replay_keeps_stale_blocks)) return;
+    if (db->recovers_in_memory) return;
     sdb__pager_stats(db->pager, &stats);
     if (sdb__io_free_space(db->file) >=
         sdb__cache_bytes(db) + excess(stats.file_bytes, stats.used_bytes))
