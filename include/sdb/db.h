@@ -117,7 +117,8 @@ enum {
      * makes holes (at most 256 MiB of them) of runs of 1 MiB and more that the last two left free,
      * where the file system can, and keeps a quarter of what is in use at hand; sdb_close keeps
      * nothing, if much was written. A database that becomes idle after an LSM compaction makes
-     * holes without waiting for those checkpoints.
+     * holes without waiting for those checkpoints. On a nearly full disk, all free space becomes
+     * holes, also with this flag.
      */
     SDB_OPEN_KEEP_SPACE = 1 << 8,
     /* Open read-only if the file or its folder is write-protected; see sdb_is_readonly. */
@@ -327,7 +328,8 @@ typedef struct sdb_options {
  *
  * If the handle is read-only or the disk is full, the replay changes neither the log nor the file.
  * Changed pages go to an unnamed file in $TMPDIR, /var/tmp or /tmp, or to memory if that fails.
- * On a full disk changes return SDB_FULL, and succeed again once there is room.
+ * On a full disk changes return SDB_FULL, and succeed again once there is room. A database that has
+ * filled its own disk keeps a reserve, with which it can still delete.
  *
  * SDB_BUSY: another process (the message has its id) or handle has it open and does not share it
  * with this one; or its log folder is that of an open database whose file was renamed or deleted.

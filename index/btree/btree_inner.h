@@ -125,7 +125,7 @@ SDB_MUST_USE sdb_status sdb__btree_latch_child(const struct btree *tree,
 /*
  * Moves cells between two neighbouring leaves, to which slots `slot` and slot + 1 of the parent
  * lead, so that the left one is as full as it can be, or (`fill_right`) the right one, if that is
- * worth it. All are latched exclusively, and the parent has room for the longest separator.
+ * worth it. All are latched exclusively. Nothing moves if the parent has no room for the new key.
  */
 SDB_MUST_USE sdb_status sdb__btree_shift(const struct btree *tree, const struct page *parent,
                                          unsigned slot, const struct page *left,
