@@ -34,9 +34,11 @@ for column in 'AS (round(x)) UNIQUE ON CONFLICT REPLACE' 'AS (round(x)) UNIQUE O
 done
 run "$sdb" :memory: "BEGIN; CREATE TABLE t(id INTEGER PRIMARY KEY, x, note,
         y AS (trim(x)) UNIQUE ON CONFLICT REPLACE, z AS (lower(note)) UNIQUE ON CONFLICT IGNORE);
-    INSERT INTO t(x, note) VALUES ('a', 'first'), ('a', 'second'), ('b', 'SECOND'); COMMIT;
-    SELECT note FROM t"
-is "$status:$out$err" 0:second "it also acts on equal inputs, and on results that never changed"
+    INSERT INTO t VALUES (1, 'a', 'first'); INSERT INTO t VALUES (2, 'a', 'second');
+    INSERT INTO t VALUES (3, 'b', 'SECOND'); SELECT note FROM t;
+    INSERT INTO t VALUES (4, ' a', 'third'), (5, 'a ', 'fourth'); COMMIT; SELECT note FROM t"
+is "$status:$(echo "$out$err" | xargs)" "0:second fourth" \
+    "it also acts on equal inputs, on results that never changed, and in a list of rows"
 
 # Two spellings of one time, which only an old key tells apart.
 for key in "UNIQUE ON CONFLICT IGNORE) STRICT" \

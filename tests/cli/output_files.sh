@@ -32,6 +32,9 @@ for mode in 644 640 600; do
 done
 run "$sdb" t.sdb ".once 644/dump.sql" .dump "export k 644/k.csv --force"
 is "$(stat -c %a 644/dump.sql 644/k.csv | sort -u)" 600 "a public file is narrowed when replaced"
+chmod 600 t.sdb
+"$sdb" t.sdb "SELECT writefile('written.txt', 'text')" >/dev/null
+is "$(stat -c %a written.txt)" 600 "writefile() creates a file as private as the database"
 run "$sdb" t.sdb ".once 644/rows" "SELECT 1" ".save 644/vacuumed.sdb"
 "$sdb" restore 600/backup.sdb 644/restored.sdb --force >/dev/null
 "$sdb" backup t.sdb 644/backup.sdb --incremental >/dev/null

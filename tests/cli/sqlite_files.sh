@@ -133,8 +133,8 @@ END
 "$sdb" export views.sdb views.db >/dev/null 2>&1
 "$sdb" views.sdb .dump --sqlite 2>/dev/null | sqlite3 views_dumped.db
 for file in views.db views_dumped.db; do
-    run sqlite3 $file "INSERT INTO sale VALUES ('a', 8); SELECT * FROM total, [mon day], growth"
-    is "$out" "a|15|3|12" "$file has materialized views, and the views that read them"
+    run sqlite3 $file "SELECT * FROM total, [mon day], growth"
+    is "$out" "a|7|3|4" "$file has materialized views, and the views that read them"
 done
 "$sdb" views.sdb "CREATE VIEW newer AS SELECT shop::TEXT FROM sale"
 run "$sdb" export views.sdb newer.db

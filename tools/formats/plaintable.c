@@ -14,7 +14,6 @@
  */
 #include "tools/formats/plaintable.h"
 
-#include <assert.h>
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
@@ -310,16 +309,9 @@ void plaintable_write_definition_query(struct bytebuf *out, const char *name)
     bytebuf_add_text(out, ", 'main')");
 }
 
-static const char create_materialized[] = "CREATE MATERIALIZED ";
-
 bool plaintable_is_materialized(const char *definition)
 {
-    return strncmp(definition, create_materialized, strlen(create_materialized)) == 0;
-}
+    static const char start[] = "CREATE MATERIALIZED ";
 
-void plaintable_write_view(struct bytebuf *out, const char *definition)
-{
-    assert(plaintable_is_materialized(definition));
-    bytebuf_add_text(out, "CREATE ");
-    bytebuf_add_text(out, definition + strlen(create_materialized));
+    return strncmp(definition, start, strlen(start)) == 0;
 }

@@ -12,8 +12,6 @@ void plaintable_write_entry(struct bytebuf *out, const char *name, const char *d
 /* Adds a query whose one value defines an ordinary table with the columns of a table or view. */
 void plaintable_write_definition_query(struct bytebuf *out, const char *name);
 bool plaintable_is_materialized(const char *definition);
-/* Adds the ordinary view with the query of a materialized one that is not REFRESH ON DEMAND. */
-void plaintable_write_view(struct bytebuf *out, const char *definition);
 /*
  * Whether a CREATE TABLE may have a vector column without being STRICT. In SQLite and in earlier
  * releases such a column holds any value, so its rows are copied under ignore_check_constraints.

@@ -388,7 +388,7 @@ static const char *find_lacking(const struct copy *c, const struct object *o)
 
         if (other->is_skipped && !is_index && tool_has_word(o->sql, other->name))
             return other->name;
-        if (other->is_not_stored && is_on_it && (c->import || is_index)) return other->name;
+        if (other->is_not_stored && is_on_it) return other->name;
     }
     return NULL;
 }
@@ -471,18 +471,10 @@ static int export_index(const struct copy *c, const struct object *index)
 
 /* ---- other objects ------------------------------------------------------------------------ */
 
-/* A maintained view becomes an ordinary one, which SQLite also keeps up to date. */
-static int export_definition(const struct copy *c, struct object *o)
+static int export_definition(const struct copy *c, const struct object *o)
 {
-    struct bytebuf text = {0};
-    int code;
+    const int code = sqlite3_exec(c->lite, o->sql, NULL, NULL, NULL);
 
-    o->is_not_stored = plaintable_is_materialized(o->sql);
-    if (o->is_not_stored) plaintable_write_view(&text, o->sql);
-    if (text.failed) code = SQLITE_NOMEM;
-    else code = sqlite3_exec(c->lite, o->is_not_stored ? bytebuf_text(&text) : o->sql, NULL, NULL,
-                             NULL);
-    bytebuf_done(&text);
     if (code == SQLITE_NOMEM) return tool_fail(c->tool, "out of memory");
     if (code != SQLITE_ERROR) return code == SQLITE_OK ? STATUS_DONE : sqlitefile_fail(c);
     return tool_fail(c->tool, "SQLite cannot create %s %s: %s; change or drop it in a copy of the "
@@ -494,9 +486,7 @@ static int skip_dependent(const struct copy *c, struct object *o, const char *la
     char reason[300];
 
     (void)snprintf(reason, sizeof reason, "it depends on %.256s", lacking);
-    if (c->import) return sqlitefile_skip(c, o, reason);
-    tool_note("sdb: skipped index %s: SQLite cannot index the view %s", o->name, lacking);
-    return STATUS_DONE;
+    return sqlitefile_skip(c, o, reason);
 }
 
 static int copy_object(struct copy *c, struct object *o)
@@ -510,7 +500,7 @@ static int copy_object(struct copy *c, struct object *o)
         tool_note("sdb: skipped index %s: SQLite has no CREATE INDEX ... USING", o->name);
         return STATUS_DONE;
     }
-    if (vtab_is_on_demand_view(o->sql)) {
+    if (plaintable_is_materialized(o->sql)) {
         c->tables++;
         return sqlitefile_copy_result(c, o->name);
     }

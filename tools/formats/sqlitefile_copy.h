@@ -14,7 +14,7 @@
 struct object {
     char *type, *name, *sql, *table;
     bool is_skipped;    /* the target cannot hold it */
-    bool is_not_stored; /* by the target: a shadow table, or a maintained view */
+    bool is_not_stored; /* by the target: a shadow table */
     bool is_deferred; /* a virtual table that is copied after the table whose columns it takes */
 };
 

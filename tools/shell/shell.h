@@ -215,7 +215,7 @@ int shell_read_run(struct shell *shell, const struct args *args);
 /* Opens the connection if need be; closes it, which rolls back. */
 int shell_sql_open(struct shell *shell);
 /* Defines what only the shell has: csv, readfile, regexp, writefile (shell_functions.c). */
-sdb_status shell_functions(sdb_sql *sql);
+sdb_status shell_functions(struct shell *shell);
 /* Opens it for statements, which `begin read` has no room for. */
 int shell_sql_ready(struct shell *shell);
 /* For struct reader: whether the database of a shell is in the standard dialect. */

@@ -279,9 +279,8 @@ const struct shell_command shell_dot_commands[] = {
       "    sqlite3 old.db .dump | sdb new.sdb\n"
       "SQLite supports neither ENGINE nor sdb's own types in STRICT tables. --sqlite omits\n"
       "ENGINE, and writes INT for BOOLEAN and TEXT for DATE, TIMESTAMP, DECIMAL and UUID.\n"
-      "It also omits indexes with USING, and writes a maintained view as an ordinary one, and an\n"
-      "on-demand view or a rollup as a table. A contentless FTS5 table moves between the two\n"
-      "only with sdb import and sdb export.",
+      "It also omits indexes with USING, and writes a materialized view or a rollup as a table.\n"
+      "A contentless FTS5 table moves between the two only with sdb import and sdb export.",
       ACCEPT(SQLITE), 0, ARGS_MAX, NULL}, shell_dump_run, false},
     {{".recover", "[NEW]", "Print what is readable in a damaged database as SQL, or save it as NEW",
       "    sdb bad.sdb .recover | sdb new.sdb\n"

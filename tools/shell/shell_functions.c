@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <sdb/function.h>
@@ -17,6 +18,7 @@
 #include "tools/common/regexp_function.h"
 #include "sql-lite-frontend/schema/file_access.h"
 #include "tools/common/source.h"
+#include "tools/common/files.h"
 #include "tools/common/import_options.h"
 #include "tools/common/tool_feature.h"
 #include "tools/shell/shell.h"
@@ -43,10 +45,11 @@ static sdb_status fail_with(sdb_call *call, const char *path, const char *what, 
     return sdb_call_fail(call, SDB_IO, sentence);
 }
 
-/* The context of each function is its connection. */
+/* The context of each function is the shell. */
 static sdb_status check_file_access(sdb_call *call, const char *name)
 {
-    const char *obstacle = sdb__file_access_obstacle(sdb_call_context(call));
+    const struct shell *shell = sdb_call_context(call);
+    const char *obstacle = sdb__file_access_obstacle(shell->sql);
     char sentence[SENTENCE];
 
     if (!obstacle) return SDB_OK;
@@ -81,10 +84,14 @@ static sdb_status read_file(sdb_call *call)
 
 static sdb_status write_to(sdb_call *call, const char *path, sdb_slice data)
 {
-    FILE *file = fopen(path, "wb");
+    const struct shell *shell = sdb_call_context(call);
+    const int fd = tool_create_file(shell->tool, path);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "wb");
+    const int error = errno;
     bool good;
 
-    if (!file) return fail_with(call, path, "cannot be written", strerror(errno));
+    if (!file && fd >= 0) (void)close(fd);
+    if (!file) return fail_with(call, path, "cannot be written", strerror(error));
     good = fwrite(data.size ? data.data : "", 1, data.size, file) == data.size;
     if (fclose(file) != 0 || !good)
         return fail_with(call, path, "cannot be written", strerror(errno));
@@ -245,8 +252,9 @@ static sdb_status csv_finish(sdb_call *call)
 
 /* ---- all of them -------------------------------------------------------------------------- */
 
-sdb_status shell_functions(sdb_sql *sql)
+sdb_status shell_functions(struct shell *shell)
 {
+    sdb_sql *sql = shell->sql;
     const sdb_function functions[] = {
         {.name = "readfile", .args = 1, .each = read_file},
         {.name = "writefile", .args = 2, .each = write_file},
@@ -260,7 +268,7 @@ sdb_status shell_functions(sdb_sql *sql)
 
         function.size = sizeof function;
         function.flags = SDB_FUNCTION_SIDE_EFFECTS;
-        function.context = sql;
+        function.context = shell;
         status = sdb_sql_define(sql, &function);
     }
     EACH_TOOL_WITH(feature, connect)

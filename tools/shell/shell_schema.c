@@ -394,22 +394,9 @@ static int dump_on_demand_view(struct dumping *d, const char *name, const char *
 {
     const char *rest = definition + strlen("CREATE");
 
-    if (d->for_sqlite) return dump_result(d, name);
     (void)printf("%sCREATE DEFERRED", d->names_dialects ? DIALECT_SQLITE " " : "");
     (void)print_terminated((sdb_slice){rest, strlen(rest)});
     return dump_rows(d, "REFRESH MATERIALIZED VIEW ", name, true);
-}
-
-static int dump_ordinary_view(const struct dumping *d, const char *definition)
-{
-    struct bytebuf text = {0};
-    int done = STATUS_DONE;
-
-    plaintable_write_view(&text, definition);
-    if (text.failed) done = tool_fail(d->shell->tool, "out of memory");
-    else (void)print_terminated((sdb_slice){text.data, text.size});
-    bytebuf_done(&text);
-    return done;
 }
 
 /* Returns false if the entry needs no special treatment. */
@@ -428,12 +415,12 @@ static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
         tool_note("sdb: skipped index %s: SQLite has no CREATE INDEX ... USING", name);
     else if (d->for_sqlite && sdb_stmt_int(row, 3))
         tool_note("sdb: skipped index %s, which is on a materialized view", name);
+    else if (d->for_sqlite && plaintable_is_materialized(bytebuf_text(&text)))
+        d->done = dump_result(d, name);
     else if (vtab_is_on_demand_view(bytebuf_text(&text)))
         d->done = dump_on_demand_view(d, name, bytebuf_text(&text));
     else if (d->for_sqlite && plaintable_is_standard(bytebuf_text(&text)))
         d->done = tool_fail(d->shell->tool, PLAINTABLE_STANDARD_MESSAGE, name);
-    else if (d->for_sqlite && plaintable_is_materialized(bytebuf_text(&text)))
-        d->done = dump_ordinary_view(d, bytebuf_text(&text));
     else
         is_handled = false;
     bytebuf_done(&text);

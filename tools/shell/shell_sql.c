@@ -66,7 +66,7 @@ int shell_sql_open(struct shell *shell)
         if (status == SDB_OK) set_file_access(shell);
         if (status == SDB_OK && shell->tool->distrusts_schema)
             (void)sdb_sql_feature(shell->sql, SDB_FEATURE_TRUSTED_SCHEMA, 0);
-        if (status == SDB_OK) status = shell_functions(shell->sql);
+        if (status == SDB_OK) status = shell_functions(shell);
     }
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
     sdb_sql_on_progress(shell->sql, at_work, shell);

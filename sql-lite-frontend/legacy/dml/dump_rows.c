@@ -206,6 +206,15 @@ sdb_status sdb__dump_admit_key(struct writer *w, const struct index *index, bool
 
 /* ---- ON CONFLICT clauses ------------------------------------------------------------------ */
 
+static bool inserts_one_row(const struct statement *statement)
+{
+    const struct select *rows = statement && statement->kind == STATEMENT_INSERT &&
+                                        !statement->change->packed
+                                    ? statement->change->select : NULL;
+
+    return rows && !rows->before && rows->values && !rows->values->next;
+}
+
 /* The dump mode does not count, since Python's dumps have no pragma. */
 static bool may_be_dumped_row(const struct writer *w)
 {
@@ -213,7 +222,7 @@ static bool may_be_dumped_row(const struct writer *w)
 
     return w->conflict == CONFLICT_DEFAULT && !w->upserts && !w->is_updating && !run->param_count &&
            !run->sql->trigger_depth && run->sql->is_explicit &&
-           sdb__table_is_new(run->sql, w->table);
+           inserts_one_row(w->planner->p->statement) && sdb__table_is_new(run->sql, w->table);
 }
 
 static sdb_status refuse_dropped_row(const struct writer *w, const char *constraint)
