@@ -9,6 +9,7 @@
 #include "engine/io/file_state.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -71,9 +72,8 @@ void sdb__io_before_truncate(struct io_file *file, uint64_t bytes)
 
 enum path_target { PATH_OWN_FILE, PATH_OTHER_FILE, PATH_NO_FILE, PATH_UNKNOWN };
 
-static enum path_target find_target(const struct io_file *file, const struct stat *opened)
+static enum path_target find_target(struct posix_name name, const struct stat *opened)
 {
-    const struct posix_name name = sdb__posix_name(file->io, file->path);
     struct stat named;
 
     if (fstatat(name.folder, name.path, &named, 0) != 0)
@@ -85,7 +85,8 @@ static enum path_target find_target(const struct io_file *file, const struct sta
 /* Some network file systems report no links for a file that has a name, so the path decides. */
 static bool is_deleted(const struct io_file *file, const struct stat *opened)
 {
-    const enum path_target target = opened->st_nlink ? PATH_OWN_FILE : find_target(file, opened);
+    if (opened->st_nlink) return false;
+    const enum path_target target = find_target(sdb__posix_name(file->io, file->path), opened);
 
     return target == PATH_OTHER_FILE || target == PATH_NO_FILE;
 }
@@ -94,8 +95,15 @@ bool sdb__io_is_displaced(const struct io_file *file)
 {
     struct stat about;
 
-    return sdb__os_examine(posix_fd(file), &about) == 0 &&
-           find_target(file, &about) == PATH_OTHER_FILE;
+    if (sdb__os_examine(posix_fd(file), &about) != 0) return false;
+    enum path_target target = os_is_absolute(file->path)
+                                  ? find_target((struct posix_name){AT_FDCWD, file->path}, &about)
+                                  : PATH_UNKNOWN;
+
+    /* If its directory has been renamed, only the name in that directory counts. */
+    if (target == PATH_NO_FILE || target == PATH_UNKNOWN)
+        target = find_target(sdb__posix_name(file->io, file->path), &about);
+    return target == PATH_OTHER_FILE;
 }
 
 struct file_state sdb__io_file_state(const struct io_file *file)

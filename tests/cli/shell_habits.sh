@@ -73,6 +73,10 @@ is "$status $(cat notes.txt)" "1 precious" "but no other file"
 run "$sdb" t.sdb ".restore notes.txt"
 is "$status $("$sdb" t.sdb .tables)" "1 a  b  c" "a failed .restore changes nothing"
 mkdir scratch
+"$sdb" archived.sdb --archive logs "CREATE TABLE s(x)"
+"$sdb" backup archived.sdb a.bak >/dev/null
+is "$("$sdb" :memory: ".restore a.bak" "INSERT INTO s VALUES (4) RETURNING x" 2>&1 | tail -n 1)" 4 \
+    "a backup of an archived database can be changed in memory"
 is "$(TMPDIR=$work/scratch "$sdb" :memory: ".restore s.sdb" "UPDATE s SET x = 3" \
     ".restore s.sdb" "SELECT x FROM s")$(ls scratch)" 2 ".restore into memory"
 cp t.sdb r.sdb

@@ -223,6 +223,24 @@ START_TEST(a_file_that_was_moved_aside_for_another_takes_no_commit)
 }
 END_TEST
 
+START_TEST(a_file_whose_directory_was_replaced_takes_no_commit)
+{
+    SYSTEM_OK(mkdir("data", 0700));
+    sdb_db *db = safety_open("data/a.sdb", 0);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+
+    SYSTEM_OK(rename("data", "old") | mkdir("data", 0700));
+    sdb__clock_sleep_ns(2 * SDB_MS_NS);
+    kv_put_text(keyspace, "a", "kept");
+    put_and_close("data/a.sdb", "k", "restored");
+    sdb__clock_sleep_ns(2 * SDB_MS_NS);
+    SAYS(sdb_put(NULL, keyspace, TEXT("b"), TEXT("lost")), SDB_READONLY, "deleted or replaced");
+    OK(sdb_close(db));
+    safety_expect("old/a.sdb", "a", "kept");
+    safety_expect("data/a.sdb", "a", "restored");
+}
+END_TEST
+
 /* The new handle is a writer, a reader or a lazy one. The first handle is idle meanwhile. */
 START_TEST(a_new_handle_reads_the_copy_that_has_overwritten_a_shared_file)
 {
@@ -279,6 +297,7 @@ int main(void)
     tcase_add_loop_test(tests, a_write_after_a_truncation_fails, 0, 2 * ROLES);
     tcase_add_loop_test(tests, a_replaced_file_can_be_read_but_not_written, 0, ROLES);
     tcase_add_loop_test(tests, a_deleted_file_can_be_read_but_not_written, 0, 3 * ROLES);
+    tcase_add_test(tests, a_file_whose_directory_was_replaced_takes_no_commit);
     tcase_add_loop_test(tests, a_file_that_was_moved_aside_for_another_takes_no_commit, 0, ROLES);
     tcase_add_loop_test(tests, a_new_handle_reads_the_copy_that_has_overwritten_a_shared_file, 0,
                         6);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <sdb/backup.h>
 #include <sdb/rados.h>
 
 #include "engine/platform/os.h"
@@ -205,6 +206,14 @@ void shell_scratch_remove(struct shell *shell)
     shell->scratch = NULL;
 }
 
+/* A backup remembers the archive of its original, and would refuse every commit. */
+static int forget_archive(const struct tool *tool, const char *path)
+{
+    const sdb_status status = sdb_log_archive_forget(path, &tool->options);
+
+    return status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
+}
+
 /* An in-memory database is replaced by a private temporary file, which is removed on close. */
 static int restore_to_scratch(struct shell *shell, const char *backup)
 {
@@ -213,6 +222,7 @@ static int restore_to_scratch(struct shell *shell, const char *backup)
 
     if (!path) return STATUS_FAILED;
     done = restore_file(shell->tool, backup, path, false);
+    if (!done) done = forget_archive(shell->tool, path);
     if (!done) done = shell_open(shell, path);
     shell->scratch = path;
     if (done) shell_scratch_remove(shell);

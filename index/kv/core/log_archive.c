@@ -200,8 +200,8 @@ static const char *find_obstacle(sdb_db *db, const struct archive_link *link)
 
     if (is_shipped && reaches_shipper(db)) return NULL;
     if (!link->database[0])
-        return "the file has been decrypted, recovered or replaced: write once with --archive and "
-               "make a new backup";
+        return "the file has been decrypted, recovered or replaced, as its -archref file shows: "
+               "write once with --archive and make a new backup";
     if (!is_own_link(db, link))
         return "the file is a copy, or has been moved: if it is the real database now, name its "
                "archive (--archive) and make a new backup";

@@ -15,6 +15,7 @@
 #include "index/kv/core/no_log.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/takeover.h"
 #include "wal/wal_erase.h"
 
 enum requester { FOR_USER, FOR_GUEST_USER, FOR_SINGLE_REQUEST };
@@ -218,6 +219,8 @@ bool sdb__erasure_is_due_at_close(sdb_db *db)
 {
     bool is_owed;
 
+    if (db->guest && !db->readonly && !sdb__guest_has_owner(db) && sdb__erasure_is_owed(db))
+        return true;
     if (!sdb__erasure_is_on(db)) return false;
     if (db->guest) return db->erasure.has_commits;
     lock_superblock(db);

@@ -506,22 +506,26 @@ START_TEST(a_guest_commits_nothing_that_a_new_owner_cannot_erase)
 }
 END_TEST
 
-/* Runs in a child. It deletes marker 1 if `deletes`, and then waits to be killed. */
-static void own_file(bool deletes, int ready, int go)
+/* Runs in a child. It deletes marker 1 after round 0, and then waits to be killed. */
+static void own_file(int round, int ready, int go)
 {
-    sdb_db *db = open_database(true);
+    sdb_db *db = open_database(round < 3);
     sdb_keyspace *keyspace = kv_keyspace(db, "k");
     char byte = 0;
 
     put_marker(keyspace, 1);
     OK(sdb_checkpoint(db));
     ck_assert(write(ready, &byte, 1) == 1 && read(go, &byte, 1) == 1);
-    if (deletes) OK(sdb_del(NULL, keyspace, TEXT("key")));
+    if (round == 3) (void)open_database(true);
+    if (round > 0) OK(sdb_del(NULL, keyspace, TEXT("key")));
     ck_assert(write(ready, &byte, 1) == 1);
     for (;;) (void)pause();
 }
 
-/* Round 0: the guest deletes. 1: the owner does. 2: the guest does not have the setting either. */
+/*
+ * Round 0: the guest deletes. 1: the owner does. 2: the guest does not have the setting either.
+ * 3: it has joined before anyone had it, and so erases when it closes.
+ */
 START_TEST(an_idle_guest_completes_the_erasure_of_a_killed_owner)
 {
     int ready[2], go[2], status;
@@ -531,7 +535,7 @@ START_TEST(an_idle_guest_completes_the_erasure_of_a_killed_owner)
     ck_assert(pipe(ready) == 0 && pipe(go) == 0);
     const pid_t owner = fork();
 
-    if (owner == 0) own_file(_i > 0, ready[1], go[0]);
+    if (owner == 0) own_file(_i, ready[1], go[0]);
     ck_assert(close(ready[1]) == 0 && read(ready[0], &byte, 1) == 1);
     options.flags = SDB_OPEN_SHARED;
     sdb_db *guest = open_database(_i < 2);
@@ -539,9 +543,10 @@ START_TEST(an_idle_guest_completes_the_erasure_of_a_killed_owner)
     if (_i == 0) OK(sdb_del(NULL, kv_keyspace(guest, "k"), TEXT("key")));
     ck_assert(write(go[1], &byte, 1) == 1 && read(ready[0], &byte, 1) == 1);
     ck_assert(kill(owner, SIGKILL) == 0 && waitpid(owner, &status, 0) == owner);
-    while (is_in_files(1)) sdb__clock_sleep_ns(100 * SDB_MS_NS);
-    kv_check_sound(guest);
+    while (_i < 3 && is_in_files(1)) sdb__clock_sleep_ns(100 * SDB_MS_NS);
+    if (_i < 3) kv_check_sound(guest);
     OK(sdb_close(guest));
+    ck_assert(!is_in_files(1));
     ck_assert(close(ready[0]) == 0 && close(go[0]) == 0 && close(go[1]) == 0);
 }
 END_TEST
@@ -574,7 +579,7 @@ int main(void)
     cases = tcase_create("killed_owner");
     tcase_set_timeout(cases, 60);
     tcase_add_checked_fixture(cases, make_folder, remove_folder);
-    tcase_add_loop_test(cases, an_idle_guest_completes_the_erasure_of_a_killed_owner, 0, 3);
+    tcase_add_loop_test(cases, an_idle_guest_completes_the_erasure_of_a_killed_owner, 0, 4);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
