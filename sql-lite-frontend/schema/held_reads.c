@@ -29,7 +29,33 @@ void sdb__held_reads_compare(struct sdb_sql *sql, int place, const sdb_txn *txn)
     d->held_snapshot = snapshot;
 }
 
-/* ---- queries of other connections --------------------------------------------------------- */
+/* ---- iterators of the packages ------------------------------------------------------------ */
+
+void sdb__reader_add(sdb_sql *sql)
+{
+    held_reads_begin(sql);
+    sql->held.readers++;
+}
+
+void sdb__reader_remove(sdb_sql *sql)
+{
+    assert(sql->held.readers > 0);
+    sql->held.readers--;
+}
+
+sdb_status sdb__reader_begin_snapshot(sdb_sql *sql, sdb_txn **out_txn)
+{
+    sdb_txn *txns[DATABASES_MOST] = {NULL};
+
+    /* An open transaction depends on the counts that it began with. */
+    if (session_is_open(sql))
+        return sdb_txn_begin(sql->databases[DATABASE_MAIN].db, SDB_TXN_READ, out_txn);
+    held_reads_begin(sql);
+    TRY(sdb__txns_begin_one(sql, DATABASE_MAIN, SDB_TXN_READ, &txns[DATABASE_MAIN]));
+    held_reads_add(sql, 1u << DATABASE_MAIN, txns);
+    *out_txn = txns[DATABASE_MAIN];
+    return SDB_OK;
+}
 
 struct read_mark sdb__read_mark_get(const sdb_sql *reader)
 {

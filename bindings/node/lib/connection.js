@@ -7,7 +7,7 @@
 
 const { NEEDS_MAIN } = require('./errors');
 const { Op } = require('./native');
-const { oldestMark } = require('./open-reads');
+const { OpenReads } = require('./open-reads');
 const { Ownership } = require('./ownership');
 const { Readers } = require('./readers');
 const { Receivers } = require('./receivers');
@@ -15,6 +15,7 @@ const { Access, Scheduler } = require('./scheduler');
 const { Session } = require('./session');
 const { checkSignal } = require('./signals');
 
+/** @import { Mark } from './open-reads' */
 /** @import { Job, JobOptions } from './scheduler' */
 /** @import { Task } from './session' */
 
@@ -65,7 +66,8 @@ class Connection extends Session {
   iterators = new Set();
   /** @type {Set<{expire(): void}>} The others: asynchronous, and begun outside a transaction. */
   snapshotIterators = new Set();
-  /** @type {unknown} The one that the library has (open-reads.js). */
+  openReads = new OpenReads();
+  /** @type {Mark | null} The one that the library has. */
   #readMark = null;
 
   /** @type {Map<string, (target: Connection) => void>} Its names for SQL, the latest last. */
@@ -168,14 +170,13 @@ class Connection extends Session {
     if (this.ownership.isUsed && this.scheduler.isBusy) this.#checkOwner();
     this.finishJobs();
     if (this.ownership.isUsed) this.#checkOwner(); // a job may have ended the transaction
-    this.#followReadMark();
+    this.#setReadMark(this.openReads.oldest);
   }
 
-  /** Makes writes fail if the caller's unfinished iterators are stale. */
-  #followReadMark() {
-    const mark = oldestMark(this);
+  /** Makes writes fail if others have committed since the mark. @param {Mark | null} mark */
+  #setReadMark(mark) {
     if (mark === this.#readMark) return;
-    this.request(Op.setReadMark).value(mark);
+    this.request(Op.setReadMark).value(mark?.bytes ?? null);
     this.send();
     this.#readMark = mark;
   }
@@ -245,7 +246,7 @@ class Connection extends Session {
     const isControl = job.access === Access.CONTROL;
     if (!isControl) this.ownership.checkNotFailed(this.inTransaction);
     this.refusesWrites = !isControl && this.ownership.callerOutlivedRollback;
-    this.#followReadMark();
+    this.#setReadMark(job.readMark);
   }
 
   /**

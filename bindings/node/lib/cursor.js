@@ -7,10 +7,13 @@ const { checkSignal } = require('./signals');
 const { Slot } = require('./slot');
 
 /** @import { Connection } from './connection' */
+/** @import { Mark } from './open-reads' */
 /** @import { Task } from './session' */
 /**
+ * The first batch has a mark if writes may rest on the items.
  * @template T
- * @typedef {(slot: Slot, isFirst: boolean) => Task<{items: T[], hasMore: boolean}>} Fetch
+ * @typedef {(slot: Slot, isFirst: boolean) =>
+ *   Task<{items: T[], hasMore: boolean, mark?: Mark | null}>} Fetch
  */
 
 /** @template T */
@@ -22,6 +25,8 @@ class BatchIterator {
   #items = [];
   #index = 0;
   #isDone = false;
+  /** @type {Mark | null} */
+  #mark = null;
 
   /** Reads the first batch at once. @param {Connection} connection @param {Fetch<T>} fetch */
   constructor(connection, fetch) {
@@ -37,9 +42,13 @@ class BatchIterator {
   #refill(isFirst) {
     let hasMore = false;
     try {
-      const task = this.#fetch(this.#slot, isFirst);
-      ({ items: this.#items, hasMore } = this.#connection.run(task));
+      const batch = this.#connection.run(this.#fetch(this.#slot, isFirst));
+      ({ items: this.#items, hasMore } = batch);
       this.#index = 0;
+      if (batch.mark) this.#connection.openReads.add(this.#mark = batch.mark, this);
+    } catch (error) {
+      this.#connection.openReads.delete(this.#mark);
+      throw error;
     } finally {
       if (!hasMore) this.#slot.release();
     }
@@ -49,7 +58,14 @@ class BatchIterator {
     this.#connection.ready();
     if (!this.#isDone) this.#slot.checkTransaction();
     while (this.#index === this.#items.length && this.#slot.number) this.#refill(false);
+    this.endIfDrained();
     return this.#index < this.#items.length;
+  }
+
+  /** Once it has returned its last item, it no longer counts as an unfinished read. */
+  endIfDrained() {
+    if (this.#index < this.#items.length || this.#slot.number) return;
+    this.#connection.openReads.delete(this.#mark);
   }
 
   /** @returns {IteratorResult<T, undefined>} */
@@ -62,6 +78,7 @@ class BatchIterator {
     this.#slot.release();
     this.#index = this.#items.length = 0;
     this.#isDone = true;
+    this.#connection.openReads.delete(this.#mark);
     return { value: undefined, done: true };
   }
 
@@ -78,6 +95,7 @@ class BatchIterator {
  */
 async function* iterateBatches(connection, fetch, signal, access = Access.READ, joins = true) {
   let slot = /** @type {Slot | null} */ (null);
+  let mark = /** @type {Mark | null} */ (null);
   /** @param {import('./session').Session} session @param {boolean} isFirst */
   function* task(session, isFirst) {
     if (isFirst || !slot) slot = new Slot(session).track();
@@ -92,16 +110,20 @@ async function* iterateBatches(connection, fetch, signal, access = Access.READ, 
   }
   try {
     for (let isFirst = true; ; isFirst = false) {
-      const { items, hasMore } = await connection.submitBatch(access,
+      const batch = await connection.submitBatch(access,
         session => task(session, isFirst), signal, slot?.session);
-      for (const item of items) {
+      if (batch.mark && slot) {
+        connection.openReads.add(mark = batch.mark, slot, /** @type {AbortSignal} */ (signal));
+      }
+      for (const item of batch.items) {
         slot?.checkTransaction();
         yield item;
         checkSignal(signal);
       }
-      if (!hasMore) return;
+      if (!batch.hasMore) return;
     }
   } finally {
+    connection.openReads.delete(mark);
     slot?.release();
   }
 }

@@ -6,6 +6,7 @@ const check = require('./check');
 const { BatchIterator, iterateBatches } = require('./cursor');
 const { parseExtended, stringifyExtended } = require('./json');
 const { Op } = require('./native');
+const { takeMark } = require('./open-reads');
 const { Access } = require('./scheduler');
 const { Slot } = require('./slot');
 const { reader } = require('./wire');
@@ -128,7 +129,8 @@ class DocumentCursor {
   *#fetch(slot, isFirst) {
     if (this.#isClosed) return { items: [], hasMore: false };
     yield this.#request(slot, isFirst);
-    return readBatch();
+    const batch = readBatch();
+    return { ...batch, mark: isFirst && batch.items.length ? takeMark(slot.session) : null };
   }
 
   [Symbol.iterator]() {
@@ -148,7 +150,9 @@ class DocumentCursor {
   }
 
   next() {
-    return this[Symbol.iterator]().next().value ?? null;
+    const iterator = this[Symbol.iterator](), document = iterator.next().value ?? null;
+    iterator.endIfDrained(); // a caller that expects one document does not ask again
+    return document;
   }
 
   /** @param {(document: Document) => unknown} visit */

@@ -5,6 +5,7 @@
 
 const check = require('./check');
 const { Op } = require('./native');
+const { takeMark } = require('./open-reads');
 const { Slot } = require('./slot');
 
 class KeyCursor {
@@ -13,6 +14,7 @@ class KeyCursor {
   #bounds;
   #asText;
   #slot;
+  #mark;
   /** @type {Buffer | 'new' | 'before' | 'after'} */
   #position = 'new';
 
@@ -28,6 +30,8 @@ class KeyCursor {
     this.#asText = asText;
     this.#slot = new Slot(connection).joinTransaction().track();
     if (!connection.inTransaction) connection.call(Op.openSnapshot, this.#slot.number);
+    this.#mark = takeMark(connection);
+    connection.openReads.add(this.#mark, this);
   }
 
   #checkUsable() {
@@ -83,6 +87,7 @@ class KeyCursor {
 
   close() {
     this.#slot.release();
+    this.#connection.openReads.delete(this.#mark);
   }
 }
 

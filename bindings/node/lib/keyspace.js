@@ -8,6 +8,7 @@ const { SqliteError } = require('./errors');
 const { KeyCursor } = require('./key-cursor');
 const { decodeInteger, decodeSet, encodeMerge } = require('./merge');
 const { Op } = require('./native');
+const { takeMark } = require('./open-reads');
 const { retain } = require('./parameters');
 const { Access } = require('./scheduler');
 const { reader } = require('./wire');
@@ -248,7 +249,8 @@ class Keyspace {
       }
       nextKey = reader.value();
       left -= items.length;
-      return { items, hasMore: nextKey !== null && left > 0 };
+      const mark = isFirst && items.length ? takeMark(session) : null;
+      return { items, hasMore: nextKey !== null && left > 0, mark };
     };
   }
 

@@ -63,6 +63,8 @@ class Job {
   isOffered = false;
   /** Whether a reader has passed its statement to the option `verbose`. */
   wasLogged = false;
+  /** @type {import('./open-reads').Mark | null} As of its call: the iterator may end first. */
+  readMark = null;
   offeredAt = 0;
   placedAt = 0;
   /** @type {Entry<Job> | null} */
@@ -149,6 +151,7 @@ class Scheduler {
   submit(access, newTask, signal, options = {}) {
     return new Promise((resolve, reject) => {
       const job = new Job(access, newTask, resolve, reject, options);
+      job.readMark = this.#main.openReads.oldest;
       if (signal) job.stopListening = onAbort(signal, reason => this.cancel(job, reason));
       if (options.reader) options.reader.start(job);
       else this.#enter(job);

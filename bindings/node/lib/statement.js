@@ -9,7 +9,7 @@
 const check = require('./check');
 const { Connection } = require('./connection');
 const { Op } = require('./native');
-const { OpenRead } = require('./open-reads');
+const { takeMark } = require('./open-reads');
 const { copyArguments, retain } = require('./parameters');
 const { Plan, Prepare } = require('./plans');
 const { Access } = require('./scheduler');
@@ -176,7 +176,8 @@ class RowBatches {
   /** @type {{session: Session, plan: Plan} | null} While the statement has more rows. */
   #query = null;
   #isExpired = false;
-  #read;
+  /** @type {import('./open-reads').Mark | null} */
+  #mark = null;
   #signal;
   #stopListening = () => {};
 
@@ -186,7 +187,6 @@ class RowBatches {
    */
   constructor(connection, mode, bigints, signal) {
     this.#signal = signal;
-    this.#read = new OpenRead(connection);
     this.#connection = connection;
     this.#mode = mode;
     this.#bigints = bigints;
@@ -211,7 +211,8 @@ class RowBatches {
 
   /** May be called at any time. */
   expire() {
-    this.#isExpired = this.#read.hasEnded = true;
+    this.#isExpired = true;
+    this.#connection.openReads.delete(this.#mark);
     this.#release();
   }
 
@@ -251,9 +252,9 @@ class RowBatches {
     else plan = yield* this.#open(session, start);
     this.#checkNotExpired();
     const hasMore = readRows(plan, this.#mode, this.#bigints, rows);
-    if (isFirst && !session.inTransaction) {
-      session.request(Op.getReadMark);
-      this.#read.mark = session.send().value();
+    if (isFirst && rows.length) {
+      this.#mark = takeMark(session);
+      this.#connection.openReads.add(this.#mark, this);
     }
     if (!hasMore) this.#endQuery(true);
     return rows;

@@ -62,15 +62,17 @@ static sdb_status is_stale(struct session *s, struct wire_reader *in)
     return SDB_OK;
 }
 
-/* -> the mark of the query that has just run, or NULL */
+/* -> the mark of the query that has just run or NULL, the number of its snapshot */
 static sdb_status get_read_mark(struct session *s, struct wire_reader *in)
 {
-    const struct read_mark mark = sdb__read_mark_get(s->sql);
+    const struct read_mark mark =
+        s->is_reader && s->pinned_count ? s->pinned_mark : sdb__read_mark_get(s->sql);
     const uint64_t numbers[] = {mark.commits, mark.snapshot};
 
     (void)in;
     if (mark.is_set) put_blob(&s->reply, (sdb_slice){numbers, sizeof numbers});
     else put_tag(&s->reply, TAG_NULL);
+    put_int(&s->reply, (int64_t)mark.snapshot);
     return SDB_OK;
 }
 

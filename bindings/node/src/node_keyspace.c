@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* node_keyspace.c: keyspaces. The first argument of most operations is a keyspace's name. */
 #include "bindings/node/src/node_session.h"
+#include "sql-lite-frontend/schema/read_mark.h"
 
 struct bounds {
     sdb_range range;
@@ -268,7 +269,8 @@ static sdb_status open_snapshot(struct session *s, struct wire_reader *in)
 {
     sdb_txn *txn;
 
-    PROPAGATE(sdb_txn_begin(session_database(s), SDB_TXN_READ, &txn));
+    PROPAGATE(s->snapshot ? sdb_txn_begin(s->snapshot, SDB_TXN_READ, &txn)
+                          : sdb__reader_begin_snapshot(s->sql, &txn));
     return slot_set_pinned(s, take_count(in), txn, end_snapshot);
 }
 

@@ -185,10 +185,12 @@ static void run_on_reader(struct session *s, const struct operation *operation,
 {
     sqlite3_mutex_enter(sqlite3_db_mutex(s->db));
     run_operation(s, operation, in);
-    if (s->pinned_count && sqlite3_get_autocommit(s->db))
+    if (s->pinned_count && sqlite3_get_autocommit(s->db)) {
+        s->pinned_mark = sdb__read_mark_get(s->sql);
         (void)session_check(s, bridge_begin_concurrent(s->db, false));
-    else if (!s->pinned_count && !sqlite3_get_autocommit(s->db))
+    } else if (!s->pinned_count && !sqlite3_get_autocommit(s->db)) {
         (void)session_check(s, sqlite3_exec(s->db, "ROLLBACK", NULL, NULL, NULL));
+    }
     sqlite3_mutex_leave(sqlite3_db_mutex(s->db));
 }
 

@@ -18,6 +18,7 @@
 
 #include "bindings/node/src/node_wire.h"
 #include "sql-lite-frontend/sqlite3/bridge.h"
+#include "sql-lite-frontend/schema/read_mark.h"
 
 #define PROPAGATE(call)                                                                            \
     do {                                                                                           \
@@ -49,6 +50,7 @@ struct session {
     sdb_db *snapshot; /* if set, this named snapshot replaces the database for all but SQL */
     struct slot *slots;
     size_t slot_count, pinned_count;
+    struct read_mark pinned_mark; /* of a reader's pinned read, which its BEGIN would forget */
     bool is_verbose, is_closing, has_failed;
     uint64_t callback_count;
     bool is_in_background;

@@ -175,12 +175,14 @@ test('a half-read cursor does not hold the connection back', t => {
   docs.insertMany(numbers(1500).map(_id => ({ _id })));
   const cursor = docs.find();
   cursor.next();
-  open(t, db.name).collection('c').insertOne({});
-  equal(docs.countDocuments(), 1501);
   docs.insertOne({});
   docs.createIndex('a');
+  open(t, db.name).collection('c').insertOne({});
+  equal(docs.countDocuments(), 1502);
+  throws(() => docs.insertOne({}), { code: 'SQLITE_BUSY_SNAPSHOT' });
   throws(() => db.function('f', () => 1).function('f', () => 2), /active statements/);
   equal(cursor.toArray().length, 1499);
+  docs.insertOne({});
 });
 
 test('documents keep their types', t => {

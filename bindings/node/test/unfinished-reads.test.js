@@ -2,7 +2,7 @@
 // A write fails if it may rest on the rows of an unfinished iterator that others have outdated.
 'use strict';
 
-const { deepEqual, rejects, throws } = require('node:assert/strict');
+const { deepEqual, equal, rejects, throws } = require('node:assert/strict');
 const { test } = require('node:test');
 const { newPath, open } = require('./helpers');
 
@@ -48,16 +48,83 @@ for (const readers of [4, 0]) {
   });
 }
 
-test("an iterator does not affect another task's writes", async t => {
+test('an iterator applies to every task, wherever it was made', async t => {
   const { other, scan, writeBack, counts } = openStock(t);
-  let signal;
-  const bystander = new Promise(resolve => signal = resolve)
-    .then(() => writeBack.runAsync({ id: 3, n: 6 }));
+  async function helper() {
+    await null;
+    return scan.iterateAsync();
+  }
+  async function* delegate() {
+    yield* await helper();
+  }
+  for (const rows of [await helper(), delegate()]) {
+    let resolve;
+    const consumer = new Promise(handOver => resolve = handOver)
+      .then(row => writeBack.runAsync(row));
+    for await (const row of rows) {
+      other.exec(RESTOCK);
+      resolve(row);
+      await rejects(consumer, STALE);
+      await rejects(writeBack.runAsync(row), STALE);
+    }
+    await writeBack.runAsync({ id: 3, n: 6 });
+  }
+  deepEqual(counts(), [60, 0, 7]);
+});
+
+test('a write that is still in line when the loop ends fails too', async t => {
+  const { other, scan, writeBack, counts } = openStock(t);
+  const writes = [];
   for await (const row of scan.iterateAsync()) {
     other.exec(RESTOCK);
-    signal();
-    await bystander;
-    await rejects(writeBack.runAsync(row), STALE);
+    for (let i = 0; i < 5; i++) writes.push(rejects(writeBack.runAsync(row), STALE));
   }
-  deepEqual(counts(), [30, 0, 7]);
+  await Promise.all(writes);
+  deepEqual(counts(), [30, 0, 0]);
+});
+
+for (const readers of [4, 0]) {
+  test(`documents and keys count until the loop ends, with ${readers} readers`, async t => {
+    const { db, other } = openStock(t, { readers });
+    const parts = db.collection('parts'), keys = db.keyspace('keys');
+    parts.insertMany([{ _id: 0, n: 0 }, { _id: 1 }, { _id: 2 }]);
+    for (const key of 'abc') keys.put(key, '0');
+    const increment = () => parts.updateOne({ _id: 0 }, { $inc: { n: 1 } });
+    const reads = [
+      () => parts.find(), () => parts.find().iterateAsync(), () => parts.aggregate([]),
+      () => keys.range(), () => keys.keys(), () => keys.rangeAsync(),
+    ];
+    for (const read of reads) {
+      for await (const item of read()) keys.put('a', String(increment() && item));
+      for await (const item of read()) {
+        other.exec(RESTOCK);
+        throws(increment, STALE);
+        await rejects(keys.putAsync('a', String(item)), STALE);
+      }
+      increment();
+      const left = read(), iterator = left[Symbol.iterator]?.() ?? left;
+      await iterator.next();
+      other.exec(RESTOCK);
+      await iterator.return();
+      increment();
+    }
+    equal(parts.findOne({ _id: 0 }).n, 5 * reads.length);
+  });
+}
+
+test('a key cursor counts until it is closed, and other reads end in their own ways', async t => {
+  const { db, other, writeBack, counts } = openStock(t);
+  const parts = db.collection('parts'), keys = db.keyspace('keys').put('a', '0').put('b', '0');
+  const cursor = keys.cursor(), controller = new AbortController();
+  parts.insertOne({ _id: 0 });
+  cursor.first();
+  other.exec(RESTOCK);
+  throws(() => keys.put('a', '1'), STALE);
+  cursor.close();
+  deepEqual(parts.find().next(), { _id: 0 });
+  await keys.rangeAsync({ signal: controller.signal }).next();
+  controller.abort();
+  other.exec(RESTOCK);
+  writeBack.run({ id: 2, n: 4 });
+  deepEqual(counts(), [20, 5, 0]);
 });

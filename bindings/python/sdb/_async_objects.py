@@ -4,7 +4,7 @@
 import asyncio
 import re
 from collections import deque
-from collections.abc import Callable, Coroutine, Generator, Iterator, MappingView
+from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Iterator, MappingView
 from concurrent.futures import ThreadPoolExecutor
 from functools import lru_cache, partial
 from itertools import islice
@@ -16,6 +16,7 @@ from . import _native, _open_reads, _waiting
 from ._collection import DocumentCursor
 from ._frames import is_frame
 from ._jobs import Job
+from ._open_reads import ReadMark
 from ._readers import NEEDS_MAIN, Lease
 from ._values import Duration, milliseconds
 from ._worker import Worker
@@ -68,6 +69,7 @@ class Call(Coroutine[Any, Any, T]):
 
     def __init__(self, coroutine: Coroutine[Any, Any, T]) -> None:
         self._coroutine = coroutine
+        _open_reads.of_caller()  # before wait_for() or gather() runs it in a new task
 
     def __await__(self) -> Generator[Any, None, T]:
         return self._coroutine.__await__()
@@ -89,10 +91,27 @@ class Call(Coroutine[Any, Any, T]):
     async def __aexit__(self, *exception: object) -> None:
         await self._result.close()
 
-    async def __aiter__(self) -> Any:
-        items: Any = await self
-        async for item in items:
-            yield item
+    def __aiter__(self) -> AsyncIterator[Any]:
+        return _ResultIterator(self)
+
+
+class _ResultIterator:
+    """Unlike an async generator, it drops the result as soon as a loop is left."""
+
+    def __init__(self, call: Call[Any]) -> None:
+        self._call = call
+        self._items: AsyncIterator[Any] | None = None
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Any:
+        if self._items is None:
+            self._items = aiter(await self._call)
+        return await anext(self._items)
+
+    async def aclose(self) -> None:
+        self._items = None
 
 
 class Proxy:
@@ -151,7 +170,10 @@ class Proxy:
 class Items(Proxy):
     """An iterator. It reads ahead only where no other method depends on its position."""
 
-    __slots__ = "_ahead", "_step", "_is_incomplete", "_starting", "_pending"
+    __slots__ = (
+        "_ahead", "_step", "_is_incomplete", "_starting", "_pending", "_mark", "_has_ended",
+        "__weakref__",
+    )
 
     def __init__(self, worker: Worker, target: Any, lease: Lease | None = None) -> None:
         super().__init__(worker, iter(target), lease)
@@ -160,9 +182,37 @@ class Items(Proxy):
         self._starting: asyncio.Event | None = None  # while a call may change its connection
         self._pending = 0  # its other calls that are queued or running
         self._is_incomplete = False
+        self._mark: ReadMark | None = None
+        self._has_ended = False
+        if isinstance(target, (sdb.Cursor, sdb.KeyCursor)):  # the others begin at their first item
+            self._take_mark()
 
     def __aiter__(self) -> Self:
         return self
+
+    def _take_mark(self) -> None:
+        """Call it in a job, before the target can have read ahead to its end."""
+        connection = self._lease.connection if self._lease else self._worker.connection
+        self._mark = _native.read_mark(connection)
+
+    def _open_mark(self) -> ReadMark | None:
+        has_failed = self._is_incomplete and not self._ahead
+        return None if self._has_ended or has_failed else self._mark
+
+    def _note_read(self) -> None:
+        """The program is about to get an item."""
+        if self._open_mark():
+            _open_reads.of_caller().add(self)
+
+    def _note_end(self) -> None:
+        if not isinstance(self._target, sdb.KeyCursor):  # which can move back into its range
+            self._has_ended = True
+
+    async def _call(self, name: str, /, *arguments: Any, **keywords: Any) -> Any:
+        result = await super()._call(name, *arguments, **keywords)
+        if isinstance(self._target, sdb.KeyCursor):
+            self._note_read()
+        return result
 
     async def _start(self, function: Callable[[Job], T], is_read: bool) -> T:
         """Run a query on whichever connection suits it. The iterator's later calls wait."""
@@ -203,14 +253,18 @@ class Items(Proxy):
         except BaseException:
             self._is_incomplete = not isinstance(self._target, sdb.KeyCursor)  # it keeps its place
             raise
+        if self._ahead and not self._mark and not isinstance(self._target, sdb.Cursor):
+            self._take_mark()
 
     async def __anext__(self) -> Any:
         if not self._ahead:
             takes_messages = getattr(self._target, "_takes_messages", False)
             await self._fetch(1 if takes_messages else self._step)
         if not self._ahead:
+            self._note_end()
             raise StopAsyncIteration
         item = self._ahead.popleft()
+        self._note_read()
         if not is_frame(item) and not isinstance(self._target, sdb.KeyCursor):
             self._step = min(2 * self._step, _READ_AHEAD)
         return item
@@ -219,11 +273,14 @@ class Items(Proxy):
         """Return the remaining items."""
         await self._fetch(None)
         items, self._ahead = list(self._ahead), deque()
+        self._note_end()
+        self._note_read()
         return items
 
     async def close(self) -> None:
         """End the iteration."""
         self._ahead.clear()
+        self._has_ended = True
         await Proxy._call(self, "close")
 
 
@@ -249,17 +306,9 @@ class Documents(Items):
 class Cursor(Items):
     """The result of a statement, with the methods of sdb.Cursor as coroutines."""
 
-    __slots__ = "_mark", "__weakref__"
+    __slots__ = ()
 
-    def __init__(self, worker: Worker, target: Any, lease: Lease | None = None) -> None:
-        super().__init__(worker, target, lease)
-        self._take_mark()
-
-    def _take_mark(self) -> None:
-        """Call it in the job that has run the statement."""
-        self._mark = _native.read_mark(self._lease.connection) if self._lease else None
-
-    def _open_mark(self) -> _open_reads.ReadMark | None:
+    def _open_mark(self) -> ReadMark | None:
         has_rows = self._ahead or not (self._target._is_exhausted or self._target._is_closed)
         return self._mark if has_rows else None
 
@@ -284,9 +333,8 @@ class Cursor(Items):
             is_read = (name == "execute" and type(self._target) is sdb.Cursor
                        and any(map(is_query, arguments[:1])))
             self._mark = None  # the new statement ends the old one
-            result = await self._start(execute, is_read)
-            _open_reads.remember(self)
-            return result
+            _open_reads.of_caller().discard(self)
+            return await self._start(execute, is_read)
         except asyncio.CancelledError:
             self._is_incomplete = True
             raise
@@ -338,7 +386,9 @@ class Cursor(Items):
         """Return the next row, or None."""
         if not self._ahead:
             await self._fetch(1)
-        return self._ahead.popleft() if self._ahead else None
+        row = self._ahead.popleft() if self._ahead else None
+        self._note_read()
+        return row
 
     async def fetchmany(self, size: int = 1) -> list[Any]:
         """Return up to `size` rows."""
@@ -346,7 +396,9 @@ class Cursor(Items):
             return await self.to_list()
         if size > len(self._ahead):
             await self._fetch(size - len(self._ahead))
-        return [self._ahead.popleft() for _ in range(min(size, len(self._ahead)))]
+        rows = [self._ahead.popleft() for _ in range(min(size, len(self._ahead)))]
+        self._note_read()
+        return rows
 
     async def fetchall(self) -> list[Any]:
         """Return the remaining rows."""

@@ -40,7 +40,7 @@ class Job:
         self.is_read = is_read  # it may be one: a reader refuses it otherwise
         self.lease: Lease | None = None
         self.is_bound = False  # to its lease, or without one to the main connection
-        self.read_mark: ReadMark | None = None  # of its task's oldest unfinished query
+        self.read_mark: ReadMark | None = None  # of its caller's oldest unfinished iterator
         self.opens: Scope | None = None
         self.closes: Scope | None = None
         self.is_last = False  # it closes the connection, after the reads before it

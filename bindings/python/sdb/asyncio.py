@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 
 import sdb
 
-from . import _frame_names, _open_reads, _removed, _tasks
+from . import _frame_names, _removed, _tasks
 from ._assignable import Assignable
 from ._async_archive import Archive, list_archive, open_archive, restore_archive
 from ._async_jobs import JobCall, JobRunner, Jobs
@@ -68,9 +68,7 @@ class Connection(Proxy):
             return Cursor(self._worker, create(job.connection), job.lease)
 
         async def run() -> Cursor:
-            cursor = await self._run(start, is_read)
-            _open_reads.remember(cursor)
-            return cursor
+            return await self._run(start, is_read)
 
         return Call(run())
 

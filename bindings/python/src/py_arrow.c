@@ -16,6 +16,7 @@
 
 #include "bindings/python/src/frame_table.h"
 #include "sql-lite-frontend/files/parquet/arrow_column.h"
+#include "sql-lite-frontend/schema/read_mark.h"
 
 static const char capsule_name[] = "arrow_array_stream";
 
@@ -240,6 +241,7 @@ PyObject *arrow_export(Connection *c, sqlite3_stmt *stmt)
 /* A connection releases its newest resource first, so a reader goes before its statement. */
 struct reader {
     struct resource resource, *statement;
+    sdb_sql *reader_of; /* the statement ends before the program has used the last batch */
     struct export export;
     bool *is_untyped; /* by column, from the first batch on */
 };
@@ -251,6 +253,7 @@ static void release_reader(struct resource *resource)
     assert(reader->statement);
     if (reader->export.source.release) reader->export.source.release(&reader->export.source);
     resource_release(reader->statement);
+    sdb__reader_remove(reader->reader_of);
     PyMem_Free(reader->is_untyped);
     PyMem_Free(reader);
 }
@@ -263,6 +266,8 @@ PyObject *arrow_open_reader(Connection *c, struct resource **statement, uint64_t
     if (!reader) return NULL;
     reader->export.stmt = bridge_stmt(((struct statement *)*statement)->stmt);
     reader->export.batch_rows = rows;
+    reader->reader_of = bridge_sql(c->db);
+    sdb__reader_add(reader->reader_of);
     reader->statement = *statement;
     reader->statement->owner = &reader->statement;
     *statement = NULL;

@@ -4,6 +4,8 @@
 
 #include <sdb/doc.h>
 
+#include "sql-lite-frontend/schema/read_mark.h"
+
 /* These match _Write and _Read in ../sdb/_collection.py. */
 enum {
     WRITE_INSERT, WRITE_UPDATE, WRITE_DELETE, WRITE_CREATE_INDEX, WRITE_DROP_INDEX, WRITE_PIPELINE
@@ -14,7 +16,8 @@ enum { BATCH_DOCUMENTS = 128 };
 struct document_cursor {
     struct resource resource;
     sdb_collection *collection;
-    sdb_doc_cursor *cursor; /* NULL if the collection does not exist */
+    sdb_doc_cursor *cursor; /* NULL if the collection does not exist, or after the last batch */
+    sdb_sql *reader_of;     /* it counts as unfinished until Python has used up the last batch */
 };
 
 struct request {
@@ -77,12 +80,20 @@ static PyObject *document_write(PyObject *Py_UNUSED(self), PyObject *args)
 
 /* ---- reading ------------------------------------------------------------------------------- */
 
+static void end_query(struct document_cursor *cursor)
+{
+    sdb_doc_cursor_close(cursor->cursor);
+    sdb_collection_close(cursor->collection);
+    cursor->cursor = NULL;
+    cursor->collection = NULL;
+}
+
 static void release_documents(struct resource *resource)
 {
     struct document_cursor *cursor = (struct document_cursor *)resource;
 
-    sdb_doc_cursor_close(cursor->cursor);
-    sdb_collection_close(cursor->collection);
+    end_query(cursor);
+    if (cursor->reader_of) sdb__reader_remove(cursor->reader_of);
     PyMem_Free(cursor);
 }
 
@@ -93,6 +104,8 @@ static sdb_status open_documents(const struct bridge_scope *scope, void *context
     const sdb_status status = sdb_collection_open(scope->sql, r->name, 0, &d->collection);
 
     if (status != SDB_OK) return status;
+    d->reader_of = scope->sql;
+    sdb__reader_add(d->reader_of);
     switch (r->operation) {
     case READ_FIND: return sdb_doc_find(d->collection, r->json, &r->options, &d->cursor);
     case READ_AGGREGATE: return sdb_doc_aggregate(d->collection, r->json, &r->options, &d->cursor);
@@ -143,7 +156,8 @@ static PyObject *document_read(PyObject *Py_UNUSED(self), PyObject *args)
     if (!r.cursor) return NULL;
     status = connection_call(handle->connection, BRIDGE_READ, read_documents, &r);
     if (!connection_warn(handle->connection)) status = SDB_INVALID;
-    if (status != SDB_OK) resource_release(handle->resource);
+    if (status < 0) resource_release(handle->resource);
+    else if (status != SDB_OK && handle->resource) end_query(r.cursor);
     connection_leave(handle->connection);
     return slices_finish(&r.documents, status, true);
 }

@@ -9,9 +9,12 @@
 
 #include <sdb/kinds.h>
 
+#include "sql-lite-frontend/schema/read_mark.h"
+
 struct snapshot {
     struct resource resource;
     sdb_txn *txn;
+    sdb_sql *reader_of; /* it counts as an unfinished statement */
 };
 
 struct key_range {
@@ -50,13 +53,20 @@ static int as_range(PyObject *tuple, void *out_range)
 
 static void release_snapshot(struct resource *resource)
 {
-    WITHOUT_GIL(sdb_txn_abort(((struct snapshot *)resource)->txn));
+    const struct snapshot *snapshot = (struct snapshot *)resource;
+
+    if (snapshot->reader_of) sdb__reader_remove(snapshot->reader_of);
+    WITHOUT_GIL(sdb_txn_abort(snapshot->txn));
     PyMem_Free(resource);
 }
 
-static sdb_status begin_snapshot(const struct bridge_scope *scope, void *out_txn)
+static sdb_status begin_snapshot(const struct bridge_scope *scope, void *context)
 {
-    return sdb_txn_begin(scope->db, SDB_TXN_READ, out_txn);
+    struct snapshot *snapshot = context;
+
+    snapshot->reader_of = scope->sql;
+    sdb__reader_add(scope->sql);
+    return sdb__reader_begin_snapshot(scope->sql, &snapshot->txn);
 }
 
 /* Returns None within a transaction. */
@@ -69,7 +79,7 @@ static PyObject *snapshot_open(PyObject *Py_UNUSED(self), PyObject *connection)
     if (!as_connection(connection, &c) || !connection_enter(c)) return NULL;
     if (connection_in_transaction(c)) handle = Py_NewRef(Py_None);
     else snapshot = handle_new(c, sizeof *snapshot, release_snapshot, &handle);
-    if (snapshot && connection_call(c, BRIDGE_READ, begin_snapshot, &snapshot->txn) < 0)
+    if (snapshot && connection_call(c, BRIDGE_READ, begin_snapshot, snapshot) < 0)
         Py_CLEAR(handle);
     connection_leave(c);
     return handle;

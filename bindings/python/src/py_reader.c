@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* py_reader.c: the readers of an async connection (bridge.h, ../sdb/_readers.py). */
 #include "bindings/python/src/binding.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/schema/read_mark.h"
 
 /* Opens a new Connection object as a reader of `parent`, which another thread may be using. */
@@ -61,12 +62,13 @@ static PyObject *publish_settings(PyObject *Py_UNUSED(self), PyObject *connectio
     return Py_NewRef(Py_None);
 }
 
-/* Returns the mark of a reader's last query, or None. The caller has the reader to itself. */
+/* Returns the mark of a connection's unfinished reads, or None. The caller has it to itself. */
 static PyObject *read_mark(PyObject *Py_UNUSED(self), PyObject *connection)
 {
     Connection *reader;
 
     if (!as_connection(connection, &reader) || !connection_check_open(reader)) return NULL;
+    if (!sdb__sql_has_readers(bridge_sql(reader->db))) return Py_NewRef(Py_None);
     const struct read_mark mark = sdb__read_mark_get(bridge_sql(reader->db));
 
     return mark.is_set ? Py_BuildValue("KK", (unsigned long long)mark.commits,

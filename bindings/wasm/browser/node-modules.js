@@ -30,11 +30,6 @@ class AsyncLocalStorage {
     return runIn(new Map(context).set(this, store), () => body(...args));
   }
 
-  /** Outside run(), all later code sees the store. @param {unknown} store */
-  enterWith(store) {
-    context = new Map(context).set(this, store);
-  }
-
   disable() {}
 }
 
