@@ -185,7 +185,7 @@ PyObject *cursor_execute(Cursor *self, PyObject *const *args, Py_ssize_t count)
         if (s->is_dml) self->rowcount = sqlite3_changes64(c->db);
         self->lastrowid = sqlite3_last_insert_rowid(c->db);
         self->has_lastrowid = true;
-        self->takes_messages = sdb__stmt_takes_messages(bridge_stmt(s->stmt));
+        self->takes_messages = s->stmt && sdb__stmt_takes_messages(bridge_stmt(s->stmt));
     }
     if (!ok || code == SQLITE_DONE) resource_release(self->statement);
     return cursor_leave(self, ok ? Py_NewRef((PyObject *)self) : NULL);
