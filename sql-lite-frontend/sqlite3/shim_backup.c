@@ -23,6 +23,7 @@
 
 #include "engine/pager/mapped_read.h"
 #include "index/kv/extras/db_access.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
@@ -518,6 +519,17 @@ static int protect_destination(const sqlite3_backup *b)
     return shim_note(b->to, sdb__db_narrow_access(b->writer->database->db, &facts));
 }
 
+/* Callers repeat a busy step, but only they can end a stale read of the destination. */
+static int check_busy_can_end(sqlite3 *to, int code)
+{
+    shim_lock(to);
+    if (sdb__sql_has_stale_read(to->sql))
+        code = shim_fail(to, SQLITE_ERROR, "destination database is in use; finish or close its "
+                         "statements and blob handles");
+    shim_unlock(to);
+    return code;
+}
+
 /* The first page. On success the writer's transaction stays open. */
 static int copy_all(sqlite3_backup *b)
 {
@@ -532,6 +544,7 @@ static int copy_all(sqlite3_backup *b)
         code = shim_fail(b->to, SQLITE_READONLY, sqlite3_errstr(SQLITE_READONLY));
     if (code == SQLITE_OK)
         code = report(b, b->writer, shim_run_internal(b->writer, NULL, "BEGIN IMMEDIATE"));
+    if ((code & 0xff) == SQLITE_BUSY) code = check_busy_can_end(b->to, code);
     if (code == SQLITE_OK) {
         shim_lock(b->from);
         shim_lock(b->to);

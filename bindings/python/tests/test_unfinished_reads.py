@@ -59,6 +59,15 @@ class Cursors(StockTest):
             with self.stale():
                 self.db.execute(WRITE_BACK, (1, 1))
 
+    def test_a_backup_does_not_wait_for_a_stale_cursor_of_its_target(self) -> None:
+        source, rows = sdb.connect(":memory:"), self.db.execute(SCAN)
+        self.addCleanup(source.close)
+        self.connect(autocommit=True).execute(RESTOCK)
+        with self.assertRaisesRegex(sdb.OperationalError, "destination database is in use"):
+            source.backup(self.db)
+        rows.close()
+        self.assertEqual(self.counts(), [10, 0, 0])
+
     def start_other_process(self) -> "subprocess.Popen[str]":
         return self.enterContext(subprocess.Popen(
             [sys.executable, "-c", OTHER_PROCESS, self.path], text=True, bufsize=1,
