@@ -78,8 +78,8 @@ static enum path_target find_target(struct posix_name name, const struct stat *o
 
     if (fstatat(name.folder, name.path, &named, 0) != 0)
         return errno == ENOENT || errno == ENOTDIR ? PATH_NO_FILE : PATH_UNKNOWN;
-    return named.st_dev == opened->st_dev && named.st_ino == opened->st_ino ? PATH_OWN_FILE
-                                                                            : PATH_OTHER_FILE;
+    if (named.st_dev == opened->st_dev && named.st_ino == opened->st_ino) return PATH_OWN_FILE;
+    return named.st_size ? PATH_OTHER_FILE : PATH_NO_FILE; /* a refused open leaves an empty one */
 }
 
 /* Some network file systems report no links for a file that has a name, so the path decides. */

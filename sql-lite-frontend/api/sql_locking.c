@@ -3,7 +3,7 @@
  * sql_locking.c: sdb/locking.h, and PRAGMA locking_mode.
  *
  * BEGIN opens a snapshot of every database, whereas SQLite opens each at its first use. So a
- * snapshot from which only the schema has been read is replaced if it has become stale by then.
+ * snapshot that only planning has read is replaced if it has become stale by then.
  */
 #include "sql-lite-frontend/api/sql_locking.h"
 
@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/takeover.h"
 #include "index/kv/core/turns.h"
+#include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/exec/inherited.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/pragma/settings.h"
@@ -67,13 +68,20 @@ static bool writes_database(const struct sdb_stmt *s, int place)
 
 static bool reads_database(const struct sdb_stmt *s, int place)
 {
+    static const char *const reading_pragmas[] = {
+        "application_id", "foreign_key_list", "index_info", "index_list", "index_xinfo",
+        "journal_mode", "schema_version", "table_info", "table_list", "table_xinfo",
+        "user_version"};
     const struct statement *statement = s->parse.statement;
 
     if (statement->kind != STATEMENT_PRAGMA)
         return s->uses.reads & 1u << place || (s->language && place == DATABASE_MAIN);
-    return (sdb__name_compare(statement->name, "user_version") == 0 ||
-            sdb__name_compare(statement->name, "schema_version") == 0 ||
-            sdb__name_compare(statement->name, "journal_mode") == 0) && names_database(s, place);
+    const char *schema = sdb_stmt_database(s);
+
+    if (schema ? !names_database(s, place) : place != DATABASE_MAIN) return false;
+    for (size_t i = 0; i < sizeof reading_pragmas / sizeof *reading_pragmas; i++)
+        if (sdb__name_compare(statement->name, reading_pragmas[i]) == 0) return true;
+    return false;
 }
 
 unsigned sdb__locking_reads(const struct sdb_stmt *s)
@@ -236,7 +244,9 @@ sdb_status sdb_sql_admit(sdb_sql *sql, const sdb_db *db, sdb_use use)
     if (use == SDB_USE_WRITE || !sql->txns[place] || sql->databases[place].is_readonly)
         return SDB_OK;
     status = see_newest_commit(sql, place);
-    return status == SDB_END ? SDB_OK : status;
+    if (status != SDB_OK && status != SDB_END) return status;
+    sdb__txn_note_read(sql->txns[place]); /* even if the statement reads only the schema */
+    return SDB_OK;
 }
 
 static inline bool may_read_now(const struct sdb_sql *sql, int place)

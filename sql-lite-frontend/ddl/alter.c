@@ -299,13 +299,15 @@ unsigned sdb__rename_count(struct renaming *r, const char *text, const char *nam
     return count_name(r->stmt, text, name);
 }
 
-/* What AUTOINCREMENT remembers goes by the table's name. */
+/* What AUTOINCREMENT and ANALYZE remember goes by the table's name. */
 static sdb_status rename_sequence(struct renaming *r)
 {
     struct sql_text t = {.allocator = r->stmt->run.allocator};
     sdb_status status;
 
-    if (!r->of_table || !r->table->autoincrement) return SDB_OK;
+    if (!r->of_table) return SDB_OK;
+    TRY(sdb__ddl_forget(r->stmt->sql, r->table->database, "sqlite_stat1", "tbl", r->table->name));
+    if (!r->table->autoincrement) return SDB_OK;
     sdb__text_add(&t, "UPDATE ");
     sdb__text_place(&t, r->table->schema, "sqlite_sequence");
     sdb__text_add(&t, " SET name = ");

@@ -78,6 +78,7 @@ static sdb_status set_query_only(struct sdb_sql *sql, const struct statement *pr
 {
     const bool had_files = !sdb__file_access_obstacle(sql);
 
+    TRY(sdb__pragma_require_boolean(pragma));
     TRY(set_switch(sql, pragma));
     if (had_files && sdb__file_access_obstacle(sql)) session_expire_plans(sql);
     return SDB_OK;
@@ -87,6 +88,7 @@ static sdb_status set_foreign_keys(struct sdb_sql *sql, const struct statement *
 {
     /* as others have it: not within a transaction, which may have broken some */
     if (session_is_open(sql)) return SDB_OK;
+    TRY(sdb__pragma_require_boolean(pragma));
     sql->pragmas.has_set_references = true;
     TRY(set_switch(sql, pragma));
     sdb__dump_note_foreign_keys(sql);

@@ -5,6 +5,7 @@
  * The built-in functions have a hidden column for each argument. An equation with one gives an
  * argument that was left out: FROM json_each WHERE json = '[1]'.
  */
+#include "engine/base/ascii.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -53,6 +54,8 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
             f = (*feature)->find_source(r, source);
     sdb__parse_count(r->p, SDB_LIMIT_FUNCTION_ARGS, source->args.count, source->at);
     if (r->p->status != SDB_OK) return;
+    if (!f && ascii_ncasecmp(source->name, "pragma_", strlen("pragma_")) == 0)
+        session_note_read(r->schema->sql, DATABASE_MAIN);
     if (!f) f = sdb__row_function_find(source->name);
     if (!f && (f = sdb__system_tables.function(source->name)) != NULL)
         sdb__trust_pragma_table(r, source);

@@ -499,7 +499,10 @@ static bool is_schema_encrypted(sqlite3 *db, const char *schema)
 
 static int refuse_decryption(sqlite3 *to, const char *to_schema, sqlite3 *from, const char *schema)
 {
-    if (!is_schema_encrypted(from, schema) || is_schema_encrypted(to, to_schema)) return SQLITE_OK;
+    /* Temporary tables hold rows of the main database. */
+    const char *source = schema && sqlite3_stricmp(schema, "temp") == 0 ? "main" : schema;
+
+    if (!is_schema_encrypted(from, source) || is_schema_encrypted(to, to_schema)) return SQLITE_OK;
     return shim_fail(to, SQLITE_ERROR, "the database is encrypted, but its backup would be plain "
                      "text: open the destination with a key, or decrypt with ATTACH ... KEY '' "
                      "and sqlcipher_export");

@@ -139,7 +139,7 @@ static void expect_video_end(sdb_blob *blob, const char *expected)
 START_TEST(a_blob_handle_outlives_statements_and_changes_of_other_columns)
 {
     static const char *const steps[][2] = {{"", ""}, {"BEGIN", "COMMIT"}, {"BEGIN", "ROLLBACK"},
-                                           {"", "VACUUM"}, {"", "CREATE TABLE t(x)"}};
+                                           {"", "VACUUM"}, {"", ""}};
     uint64_t before;
     sdb_blob *blob;
     sdb_sql *other;
@@ -151,9 +151,11 @@ START_TEST(a_blob_handle_outlives_statements_and_changes_of_other_columns)
     OK(sdb_blob_reopen(blob, 2));
     expect_video_end(blob, "a2");
     ck_assert_uint_lt(kv_stats(db).bytes_read - before, VIDEO_BYTES / 4);
+    if (_i == 4) DO("CREATE TABLE t(x)");
     OK(sdb_sql_open(db, NULL, &other));
     OK(sdb_sql_exec(other, "UPDATE v SET note = 'short' WHERE id = 2", NULL, NULL));
     sdb_sql_close(other);
+    if (_i == 4) BALKS("DROP TABLE t", "blob handle of this one was unfinished");
     DO(steps[_i][1]);
     expect_video_end(blob, "a2");
     OK(sdb_blob_write(blob, VIDEO_BYTES - 1, "z", 1));

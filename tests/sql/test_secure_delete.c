@@ -574,6 +574,8 @@ START_TEST(a_replicated_database_refuses_it)
     DO(text);
     ck_assert(strstr(sql_rows(sql, "PRAGMA secure_delete = ON"), "is replicated"));
     ck_assert(strstr(sql_rows(sql, "PRAGMA a.secure_delete = enabled"), "must be ON or OFF"));
+    ck_assert(strstr(sql_rows(sql, "PRAGMA foreign_keys = enabled"), "must be ON or OFF"));
+    ck_assert(strstr(sql_rows(sql, "PRAGMA query_only = enabled"), "must be ON or OFF"));
     GIVES("PRAGMA secure_delete; PRAGMA a.secure_delete; PRAGMA a.secure_delete = ON;"
           "PRAGMA wal_checkpoint", "0;0;1;0|0|0");
     sdb_replication_close(replication);

@@ -160,6 +160,9 @@ class InterfaceTest(DatabaseTest):
             self.assertEqual(db.execute("SELECT v FROM t").fetchall(), [("a secret marker",)])
             with closing(sdb.connect(":memory:")) as plain:
                 self.assertRaisesRegex(sdb.OperationalError, "plain text", db.backup, plain)
+                db.execute("CREATE TEMP TABLE copied AS SELECT * FROM t")
+                with self.assertRaisesRegex(sdb.OperationalError, "plain text"):
+                    db.backup(plain, name="temp")
 
     def test_sqlite_file_is_readable_and_never_overwritten(self):
         path = os.path.join(self.folder, "old.db")

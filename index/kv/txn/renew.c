@@ -3,12 +3,18 @@
 #include "engine/base/mutant.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/txn_base.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/writeset/gaps.h"
 
 bool sdb__txn_has_read(const sdb_txn *txn)
 {
     return txn->has_read || txn->flags == SDB_TXN_READ;
+}
+
+void sdb__txn_note_read(sdb_txn *txn)
+{
+    txn->has_read = true;
 }
 
 void sdb__txn_disregard_reads(sdb_txn *txn)

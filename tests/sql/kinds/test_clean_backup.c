@@ -178,6 +178,7 @@ START_TEST(the_copy_of_a_renamed_table_has_its_rows_and_no_old_name)
     DO("CREATE TABLE former_name(a UNIQUE, b); INSERT INTO former_name VALUES (1, zeroblob(9000))");
     DO(models[_i].create);
     add_rows(_i, 1, 600);
+    DO("ANALYZE former_name");
     DO("ALTER TABLE former_name RENAME TO plain; ALTER TABLE t RENAME TO u");
     (void)snprintf(expected, sizeof expected, "%s", sql_rows(sql, "SELECT count(*) FROM u"));
     kv_folder_make(&to);

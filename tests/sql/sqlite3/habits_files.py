@@ -62,6 +62,22 @@ class InFolder(unittest.TestCase):
         return db
 
 
+class Migrations(InFolder):
+    def test_a_transaction_that_has_read_only_the_schema_can_be_stale(self):
+        first, second = self.connect(), self.connect()
+        first.executescript("PRAGMA journal_mode = WAL; CREATE TABLE t(n); INSERT INTO t VALUES(1)")
+        for query in ("PRAGMA user_version", "PRAGMA application_id", "PRAGMA table_info(t)",
+                      "SELECT * FROM pragma_user_version", "SELECT * FROM pragma_table_info('t')",
+                      "SELECT count(*) FROM sqlite_master", "SELECT * FROM t LIMIT 0"):
+            with self.subTest(query):
+                first.rollback()
+                first.execute("BEGIN")
+                first.execute(query).fetchall()
+                second.execute("UPDATE t SET n = n + 1")
+                with self.assertRaisesRegex(sqlite3.OperationalError, "locked"):
+                    first.execute("UPDATE t SET n = n * 2")
+
+
 class Sidecars(InFolder):
     def test_reset_after_a_crash_starts_afresh(self):
         Child(FILL).crash()
