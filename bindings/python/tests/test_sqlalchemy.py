@@ -157,7 +157,7 @@ class DialectTest(DatabaseTest):
         self.db.executescript("""
             INSERT INTO fact(price) VALUES (1.1);
             INSERT INTO "a) b"(day) VALUES ('2026-01-31');
-            INSERT INTO cpu(time, v) VALUES ('2026-01-31', 1);
+            INSERT INTO cpu(time, v) VALUES (datetime('now'), 1);
             INSERT INTO note(body) VALUES ('brewed');
         """)
         self.assertEqual(self.value("SELECT price * 3 FROM fact"), Decimal("3.30"))
