@@ -339,8 +339,10 @@ struct method {
      *                ALTER TABLE can only rename the table. The instance is reopened afterwards,
      *                as it is after any other ALTER TABLE.
      *   drop_column  without it DROP COLUMN is refused
+     *   has_expiry   whether a table with these options deletes old rows by itself; may be NULL
      */
     void (*define)(struct parse *p, struct table *table);
+    sdb_status (*has_expiry)(struct arena *arena, const struct method_spec *spec, bool *out_has);
     sdb_status (*append)(struct instance *instance, const struct vector *columns, unsigned count,
                          int64_t *out_last_rowid);
     sdb_status (*fetch)(struct instance *instance, struct run *run, int64_t rowid,

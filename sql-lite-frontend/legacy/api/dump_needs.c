@@ -5,7 +5,6 @@
 #include <assert.h>
 #include <string.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/dml/matview.h"
@@ -14,6 +13,7 @@
 #include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/legacy/resolve/misread_times.h"
 #include "sql-lite-frontend/legacy/schema/semantics.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 
 static sdb_status check_vectors(struct sdb_sql *sql, const struct table *table,
@@ -56,6 +56,16 @@ static sdb_status check_constraints(struct run *run, const struct table *table)
     return may_fail ? sdb__ddl_pass_apart(run, run->sql->schema, STATEMENT_VERIFY, table) : SDB_OK;
 }
 
+/* Rows may expire before the dump is loaded. */
+static sdb_status check_expiry(struct arena *arena, const struct method_spec *spec)
+{
+    const struct method *engine = spec && spec->is_engine ? sdb__engine_find(spec->name) : NULL;
+    bool has_expiry = false;
+
+    if (engine && engine->has_expiry) TRY(engine->has_expiry(arena, spec, &has_expiry));
+    return has_expiry ? SDB_CONSTRAINT : SDB_OK;
+}
+
 /* `host` lends its memory, and has the connection's transactions. */
 static sdb_status check_table(sdb_stmt *host, const struct table *table)
 {
@@ -67,10 +77,7 @@ static sdb_status check_table(sdb_stmt *host, const struct table *table)
             return SDB_CONSTRAINT;
         return sdb__matview_check_as_new(&host->run, table);
     }
-    /* The rows of a series may expire before the dump is loaded. */
-    for (unsigned i = 0; table->spec && i < table->spec->arg_count; i++)
-        if (ascii_ncasecmp(table->spec->args[i], "retention", strlen("retention")) == 0)
-            return SDB_CONSTRAINT;
+    TRY(check_expiry(&host->arena, table->spec));
     parse_init(&p, &host->arena, table->text);
     if (sdb__misread_times_find(&p, host->sql->schema, table)) return SDB_CONSTRAINT;
     TRY(p.status);

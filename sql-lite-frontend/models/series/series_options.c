@@ -198,18 +198,22 @@ static int64_t default_partition(int64_t retention)
 }
 
 sdb_status sdb__series_read_options(struct arena *arena, const struct method_spec *spec,
-                                    struct series_config *config)
+                                    struct series_config *config, bool *out_has_policy)
 {
+    *out_has_policy = false;
     config->level_count = 1;
     for (unsigned i = 0; i < spec->arg_count; i++) {
         const char *name, *value;
 
         TRY(sdb__series_split_option(arena, spec->args[i], &name, &value));
+        const bool is_policy = ascii_casecmp(name, "duplicates") == 0;
+
+        *out_has_policy |= is_policy;
         if (ascii_casecmp(name, "retention") == 0)
             TRY(sdb__series_option_duration(name, value, &config->levels[0].retention));
         else if (ascii_casecmp(name, "partition") == 0)
             TRY(sdb__series_option_duration(name, value, &config->partition));
-        else if (ascii_casecmp(name, "duplicates") == 0)
+        else if (is_policy)
             TRY(read_duplicates(value, config));
         else
             return FAIL(SDB_INVALID, "unknown option %.60s; ENGINE = SERIES has retention, "
@@ -221,9 +225,13 @@ sdb_status sdb__series_read_options(struct arena *arena, const struct method_spe
     return SDB_OK;
 }
 
-bool sdb__series_has_policy(const struct method_spec *spec)
+sdb_status sdb__series_has_expiry(struct arena *arena, const struct method_spec *spec,
+                                  bool *out_has)
 {
-    for (unsigned i = 0; i < spec->arg_count; i++)
-        if (ascii_ncasecmp(spec->args[i], "duplicates", strlen("duplicates")) == 0) return true;
-    return false;
+    struct series_config config = {0};
+    bool has_policy;
+
+    TRY(sdb__series_read_options(arena, spec, &config, &has_policy));
+    *out_has = config.levels[0].retention != 0;
+    return SDB_OK;
 }

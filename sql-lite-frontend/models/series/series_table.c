@@ -51,8 +51,9 @@ sdb_status sdb__series_table_new(struct instance *instance, const struct table *
     t->columns = sdb__arena_alloc(&t->arena, table->column_count * sizeof *t->columns);
     if (t->columns) map_columns(t, table);
     sdb__series_writer_init(&t->writer, sdb__db_allocator(instance->db), t->config.metric_count);
-    status = t->columns ? sdb__series_read_options(&t->arena, table->spec, &t->config) : SDB_NOMEM;
-    t->has_policy = sdb__series_has_policy(table->spec);
+    status = t->columns
+                 ? sdb__series_read_options(&t->arena, table->spec, &t->config, &t->has_policy)
+                 : SDB_NOMEM;
     if (status != SDB_OK) sdb__series_table_free(t);
     *out = status == SDB_OK ? t : NULL;
     return status;
@@ -273,6 +274,7 @@ const struct method sdb__method_series = {
     .is_engine = true,
     .vectors = &sdb__series_vectors,
     .define = sdb__series_define,
+    .has_expiry = sdb__series_has_expiry,
     .open = series_open,
     .close = series_close,
     .open_models = series_open_model,

@@ -35,6 +35,7 @@ struct series_table {
     /* Set while line protocol inserts names that have several spellings (series_aliases.h). */
     bool locks_inserts, guards_series;
     bool has_policy; /* its definition has the option `duplicates` */
+    bool has_warned_of_expiry; /* a dump has a statement for each row, but gets one warning */
     /* For series_tally.c, which finds duplicates itself, and counts rows older than the cutoff. */
     bool is_tallied;
     int64_t tally_cutoff;
@@ -104,8 +105,10 @@ SDB_MUST_USE sdb_status sdb__series_option_duration(const char *name, const char
                                                     int64_t *out);
 SDB_MUST_USE sdb_status sdb__series_read_options(struct arena *arena,
                                                  const struct method_spec *spec,
-                                                 struct series_config *config);
-bool sdb__series_has_policy(const struct method_spec *spec);
+                                                 struct series_config *config,
+                                                 bool *out_has_policy);
+SDB_MUST_USE sdb_status sdb__series_has_expiry(struct arena *arena, const struct method_spec *spec,
+                                               bool *out_has);
 
 /* ---- changes (series_write.c) ------------------------------------------------------------- */
 

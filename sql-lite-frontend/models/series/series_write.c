@@ -83,29 +83,30 @@ sdb_status sdb__series_fail_expired(sdb_status status, const char *table, int64_
                 (int)sdb__time_format(oldest_kept, oldest), oldest);
 }
 
-/* A row of a dump may have expired since it was dumped. The rollups that follow it need it. */
-static bool is_restoring(const struct series_table *t)
-{
-    const struct sdb_sql *sql = t->instance->sql;
-
-    return sql->dump.mode == DUMP_DECLARED &&
-           sdb__table_is_new(sql, &(struct table){.keyspace = t->keyspace});
-}
-
+/* SDB_CONSTRAINT: no level keeps the time of the row. */
 static sdb_status refuse_expired(struct series_table *t, const struct stored_row *row)
 {
-    const struct sdb_sql *sql = t->instance->sql;
     const struct series_buffer *buffer = &t->writer.buffer;
     const struct series_view *view;
 
     if (!t->config.levels[0].retention || !time_is_valid(row->time)) return SDB_OK;
     TRY(sdb__series_writer_view(&t->writer, t->instance->txn, &view));
     if (row->time >= buffer->oldest_kept) return SDB_OK;
-    (void)sdb__series_fail_expired(SDB_CONSTRAINT, t->instance->name, row->time,
-                                   buffer->oldest_kept);
-    if (sql->dump.mode != DUMP_POSSIBLE) return SDB_CONSTRAINT;
-    return sdb__status_add(SDB_CONSTRAINT, "to load a dump whose rows have since expired, run "
-                           "PRAGMA loading_dump = ON before it");
+    return sdb__series_fail_expired(SDB_CONSTRAINT, t->instance->name, row->time,
+                                    buffer->oldest_kept);
+}
+
+/* A row of a dump may have expired since it was dumped. The rollups that follow it need it. */
+static bool admit_expired_from_dump(struct series_table *t)
+{
+    struct sdb_sql *sql = t->instance->sql;
+
+    if (!sdb__dump_grants(sql, &(struct table){.keyspace = t->keyspace})) return false;
+    if (!t->has_warned_of_expiry)
+        sdb__dump_warn(sql, t->instance->name, "some of its rows have expired; the table drops "
+                       "them, and only rollups that keep their time get their values");
+    t->has_warned_of_expiry = true;
+    return true;
 }
 
 static sdb_status fail_duplicate(const struct series_table *t, const struct stored_row *row,
@@ -191,11 +192,13 @@ static sdb_status insert_by_policy(struct series_table *t, const struct stored_r
 static sdb_status insert_row(struct series_table *t, const struct value *values,
                              enum conflict conflict)
 {
-    const bool restores = is_restoring(t);
     struct stored_row row;
 
     TRY(locate(t, values, &row));
-    if (!restores) TRY(refuse_expired(t, &row));
+    const sdb_status age = refuse_expired(t, &row);
+    const bool restores = age == SDB_CONSTRAINT && admit_expired_from_dump(t);
+
+    if (!restores) TRY(age);
     if (t->locks_inserts) {
         TRY(lock_row(t, &row));
         if (t->guards_series)

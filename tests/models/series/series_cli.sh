@@ -49,6 +49,14 @@ like "$out" "*2001-01-01 00:00:00|3.0|2.0*2150-01-01 00:00:00|4.0|4.0" "a rollup
 "$sdb" t.sdb .dump | "$sdb" dumped.sdb
 like "$("$sdb" t.sdb .dump)" "*PRAGMA loading_dump=ON;*CREATE TABLE old*" \
     "a dump says that it may hold expired rows"
+aged="BEGIN; CREATE TABLE old(time TIMESTAMP, v REAL) ENGINE = SERIES(retention = '7d');
+    INSERT INTO old VALUES ('2150-01-01', 1)"
+run "$sdb" :memory: "PRAGMA loading_dump = ON; $aged; COMMIT"
+is "$status:$err" 0: "a dump without expired rows gets no warning"
+run "$sdb" :memory: "PRAGMA loading_dump = ON; $aged; INSERT INTO old VALUES ('2001-01-01', 2);
+    INSERT INTO old VALUES ('2001-01-02', 3); COMMIT; SELECT count(*) FROM old"
+is "$status:$out:$(echo "$err" | grep -c '"old" is loaded.*have expired')" 0:1:1 \
+    "one with them gets one warning that names the table"
 "$sdb" backup t.sdb copied.sdb >/dev/null
 for copy in dumped copied; do
     run "$sdb" $copy.sdb "$everything"
