@@ -32,6 +32,22 @@ SDB_MUST_USE sdb_status sdb__sql_run_begin(sdb_sql *sql);
  * message to the program, so a front end must neither read rows ahead nor hide any.
  */
 bool sdb__stmt_takes_messages(const sdb_stmt *stmt);
+/* Whether the next step would end a statement that takes messages, so that none can go back. */
+bool sdb__stmt_is_on_last_message(const sdb_stmt *stmt);
+/*
+ * The last `rows` rows, including the current one, have not reached the program, so their messages
+ * must go back. Reset the statement next. It does nothing if the statement has ended.
+ */
+void sdb__stmt_withhold_rows(sdb_stmt *stmt, uint64_t rows);
+
+/*
+ * For a front end whose connections share a handle and take turns to write. The function runs a
+ * write that belongs to no statement, in the connection's turn, or returns SDB_BUSY. Its `context`
+ * is that of sdb_sql_options.
+ */
+typedef sdb_status write_turn_fn(void *context, sdb_db *db, sdb_status (*write)(void *), void *job);
+void sdb__sql_set_write_turn(sdb_sql *sql, write_turn_fn *fn);
+
 /*
  * Copies up to `most` values of the current row, from column `first` on. Returns their number,
  * which is 0 if the statement takes messages.

@@ -222,6 +222,7 @@ void sdb_sql_close(sdb_sql *sql)
     assert(!sql->blobs);
     sql->hooks.rollback = NULL;
     sdb__session_rollback(sql);
+    if (sql->taken) sdb__taken_close(sql);
     for (int i = 0; i < DATABASES_MOST; i++) sdb__secure_delete_before_close(sql, i);
     sdb__methods_done(sql); /* which frees statements of its own */
     sdb__plans_done(sql);

@@ -14,6 +14,7 @@
 #include "index/kv/core/turns.h"
 #include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/exec/inherited.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/pragma/settings.h"
 #include "sql-lite-frontend/schema/held_reads.h"
@@ -30,6 +31,12 @@ static int place_of_handle(const struct sdb_sql *sql, const sdb_db *db)
 void sdb_sql_use_locks(sdb_sql *sql)
 {
     sql->locking.is_used = true;
+}
+
+void sdb__sql_set_write_turn(sdb_sql *sql, write_turn_fn *fn)
+{
+    assert(sql->locking.is_used);
+    sql->locking.write_turn = fn;
 }
 
 /* ---- what a statement needs --------------------------------------------------------------- */

@@ -116,6 +116,20 @@ bool sdb__stmt_takes_messages(const sdb_stmt *stmt)
     return stmt->parse.statement->takes_messages;
 }
 
+bool sdb__stmt_is_on_last_message(const sdb_stmt *stmt)
+{
+    assert(sdb__stmt_takes_messages(stmt));
+    return stmt->state == STMT_ROWS && stmt->delivery.steps == stmt->delivery.total;
+}
+
+void sdb__stmt_withhold_rows(sdb_stmt *stmt, uint64_t rows)
+{
+    if (stmt->state != STMT_ROWS || !rows) return;
+    assert(sdb__stmt_takes_messages(stmt) && rows <= stmt->delivery.steps);
+    stmt->delivery.steps -= rows - 1;
+    stmt->delivery.read = 0;
+}
+
 bool sdb__stmt_is_on_only_row(const sdb_stmt *stmt)
 {
     return stmt->state == STMT_ROWS && stmt->rows && stmt->rows->is_lookup;

@@ -93,6 +93,12 @@ static APART sdb_status write_other(struct sdb_stmt *s)
     return s->language ? s->language->write(s) : buffer_rows(s);
 }
 
+/* Only SQL tells what it reads, so a statement of another language may read what it writes. */
+static unsigned databases_behind_rows(const struct sdb_stmt *s)
+{
+    return s->uses.reads | (s->language ? s->uses.writes : 0);
+}
+
 /* Does the statement's work in run.txns. `are_shared` is as for stmt_check_plan. */
 static INLINE sdb_status write_freely(struct sdb_stmt *s, bool are_shared)
 {
@@ -108,7 +114,7 @@ static INLINE sdb_status write_freely(struct sdb_stmt *s, bool are_shared)
         s->run.broken = CONFLICT_DEFAULT;
         stmt_take_counters(s);
         TRY(stmt_check_plan(s, are_shared));
-        if (SELDOM(s->column_count)) stmt_become_reader(s, s->uses.reads | s->uses.writes);
+        if (SELDOM(s->column_count)) stmt_become_reader(s, databases_behind_rows(s));
         if (SELDOM(!(s->needs & NEEDS_CHANGE))) return write_other(s);
         stmt_free_returned(s);
         status = sdb__sequences_run(s->changer, s->planner.changers, &s->returned);
@@ -332,6 +338,7 @@ sdb_status sdb__stmt_write(struct sdb_stmt *s)
     sdb_status status;
 
     if (SELDOM(s->needs & (NEEDS_REFUSAL | NEEDS_OTHER_WRITE))) TRY(prepare_write(s));
+    if (SELDOM(sql->taken) && is_alone) sdb__taken_retry(sql);
     s->failed = false;
     stmt_take_counters(s);
     status = SELDOM(sql->dump.mode != DUMP_NONE) ? sdb__dump_write(s, write_once) : write_once(s);

@@ -630,7 +630,8 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     c->pins_ctes = change->with && has_late_subquery(change);
     for (struct with *w = change->with; w; w = w->next) w->has_late_readers = c->pins_ctes;
     names->with = change->with;
-    over = sdb__resolve_table(r, change->table, NULL);
+    over = c->kind == STATEMENT_INSERT ? sdb__resolve_written_table(r, change->table, NULL)
+                                       : sdb__resolve_table(r, change->table, NULL);
     sdb__parse_count(r->p, SDB_LIMIT_COLUMNS, change->columns.count, change->table->at);
     if (r->p->status != SDB_OK) return NULL;
     if (!change->table->table && c->kind <= STATEMENT_DELETE) {

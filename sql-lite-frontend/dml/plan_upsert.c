@@ -69,6 +69,13 @@ static void prepare_action(struct changer *c, struct source *excluded, struct ex
         (void)sdb__expr_walk_deep(x, make_plain_value, excluded);
 }
 
+static bool has_update(const struct change *change)
+{
+    for (const struct upsert *u = change->upsert; u; u = u->next)
+        if (u->sets.count) return true;
+    return false;
+}
+
 /* What DO UPDATE sets columns to: out of the row that is there, and the one that was to be. */
 bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struct changer *c,
                               const struct change *change, const struct names *names)
@@ -95,8 +102,9 @@ bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struc
                                 .alias = "excluded"};
     if (sdb__name_compare(there->alias ? there->alias : there->name, "excluded") == 0)
         excluded->alias = ""; /* that is the table itself then */
-    over = sdb__resolve_table(r, there, names);
-    (void)sdb__resolve_table(r, excluded, names);
+    over = has_update(change) ? sdb__resolve_table(r, there, names)
+                              : sdb__resolve_written_table(r, there, names);
+    (void)sdb__resolve_written_table(r, excluded, names);
     if (r->p->status != SDB_OK) return false;
     there->next = excluded;
     over->outer = c->outer;

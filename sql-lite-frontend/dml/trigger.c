@@ -78,7 +78,7 @@ static void add_row(struct planner *planner, struct resolver *r, const struct ta
     source->schema = table->schema;
     source->name = table->name;
     source->alias = alias;
-    (void)sdb__resolve_table(r, source, NULL);
+    (void)sdb__resolve_written_table(r, source, NULL);
     if (r->p->status != SDB_OK) return;
     sdb__resolve_apart(source);
     for (unsigned i = 0; i < source->column_count; i++) {

@@ -9,6 +9,11 @@
  * A rollback must not undo the give-back and leave the take. So the give-back joins the open
  * transaction only if the take is in it, after the same savepoints. Otherwise it waits for the end
  * of that transaction, and commits by itself.
+ *
+ * Such a commit takes the write lock, if the connection uses locks. If the lock stays busy, the
+ * give-back is tried again at the connection's next write or end of a transaction. A connection
+ * that closes cannot wait any longer, and writes without the lock: a conflict is reported to its
+ * holder, whereas lost messages would be reported to nobody.
  */
 #ifndef SDB_SQL_EXEC_TAKEN_MESSAGES_H
 #define SDB_SQL_EXEC_TAKEN_MESSAGES_H
@@ -32,5 +37,8 @@ void sdb__taken_end_statement(sdb_stmt *stmt);
 void sdb__taken_end_txn(sdb_sql *sql, bool is_committed);
 void sdb__taken_release(sdb_sql *sql);
 void sdb__taken_roll_back_to(sdb_sql *sql);
+/* These precede an autocommit write, and the end of the connection. */
+void sdb__taken_retry(sdb_sql *sql);
+void sdb__taken_close(sdb_sql *sql);
 
 #endif

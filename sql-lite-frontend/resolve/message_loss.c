@@ -10,7 +10,9 @@
 
 #include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/expr/literal_slot.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
+#include "sql-lite-frontend/resolve/resolve.h"
 
 #define STORE_FIRST "store all the rows in a table first"
 
@@ -101,6 +103,70 @@ static bool groups_without_aggregate(struct select *core)
     return core->group.count > 0;
 }
 
+/* Whether a part of a result column is harmless, with all that is below it. */
+typedef bool covers_fn(const struct select *core, const struct expr *x);
+
+struct cover {
+    const struct select *core;
+    covers_fn *covers;
+};
+
+static bool is_covered_column(void *context, struct expr *x)
+{
+    const struct cover *cover = context;
+
+    if (x->kind != EXPR_COLUMN) return true;
+    for (const struct source *s = cover->core->from.first; s; s = s->next)
+        if (s->number == x->source) return cover->covers(cover->core, x);
+    return true;
+}
+
+/* Whether each column of the select's sources in `x` is in a part that is covered. */
+static bool is_covered(struct cover *cover, struct expr *x)
+{
+    if (!x || cover->covers(cover->core, x)) return true;
+    if (x->select || x->kind == EXPR_COLUMN)
+        return sdb__expr_walk_deep(x, is_covered_column, cover);
+    for (const struct item *i = x->list.first; i; i = i->next)
+        if (!is_covered(cover, i->expr)) return false;
+    return is_covered(cover, x->left) && is_covered(cover, x->right);
+}
+
+static bool results_are_covered(const struct select *core, covers_fn *covers)
+{
+    for (const struct item *i = core->result.first; i; i = i->next)
+        if (!is_covered(&(struct cover){core, covers}, i->expr)) return false;
+    return true;
+}
+
+static bool is_among(const struct items *items, const struct expr *x)
+{
+    for (const struct item *i = items->first; i; i = i->next)
+        if (sdb__expr_same(i->expr, x)) return true;
+    return false;
+}
+
+static bool is_grouped_or_aggregated(const struct select *core, const struct expr *x)
+{
+    return (x->kind == EXPR_CALL && x->owner == core && !x->window) || is_among(&core->group, x);
+}
+
+/* A call that writes, or what the select passes to one. */
+static bool is_written(const struct select *core, const struct expr *x)
+{
+    for (const struct item *i = core->result.first; i; i = i->next)
+        if (sdb__builtin_writes(i->expr) && is_among(&i->expr->list, x)) return true;
+    return sdb__builtin_writes(x);
+}
+
+/* The grammar needs WHERE true between the FROM of an INSERT and its ON CONFLICT. */
+static bool is_filter(const struct expr *x)
+{
+    if (!x) return false;
+    expr_pin_literal(x);
+    return x->kind != EXPR_VALUE || x->value.type != VALUE_INT || !x->value.i;
+}
+
 static void check_core(struct parse *p, struct select *core, const struct source *source,
                        const char *name)
 {
@@ -108,10 +174,14 @@ static void check_core(struct parse *p, struct select *core, const struct source
         refuse(p, source->at, name, "UPDATE, DELETE or MERGE", "use INSERT, or " STORE_FIRST);
     else if (!joins_keep_rows(core, source))
         refuse(p, source->at, name, "this join", "put the call first, and use LEFT JOIN");
-    else if (core->where || core->having)
+    else if (is_filter(core->where) || is_filter(core->having))
         refuse(p, source->at, name, "a filter such as WHERE or HAVING", STORE_FIRST);
     else if (core->distinct || groups_without_aggregate(core))
         refuse(p, source->at, name, "removing duplicates", STORE_FIRST);
+    else if ((core->aggregates || core->group.count) &&
+             !results_are_covered(core, is_grouped_or_aggregated))
+        refuse(p, source->at, name, "a result column that is neither grouped nor aggregated",
+               "add it to GROUP BY, or " STORE_FIRST);
 }
 
 static bool has_row_per_message(const struct select *select)
@@ -124,6 +194,14 @@ static bool has_row_per_message(const struct select *select)
     if (source->function) return taking_function(source) != NULL;
     select = source->with ? source->with->select : source->select;
     return select && has_row_per_message(select);
+}
+
+/* Such a statement cannot give messages back, so its rows must not be their only copy. */
+static bool returns_beside_write(const struct statement *statement, const struct select *select,
+                                 const struct select *core)
+{
+    return statement->kind == STATEMENT_SELECT && select == statement->select &&
+           statement->calls_writers && !results_are_covered(core, is_written);
 }
 
 void sdb__message_loss_check(struct parse *p, struct select *select)
@@ -145,6 +223,9 @@ void sdb__message_loss_check(struct parse *p, struct select *select)
                 refuse(p, s->at, name, "UNION, EXCEPT or INTERSECT", "use UNION ALL");
             else if (statement->analyze && statement->kind == STATEMENT_SELECT)
                 refuse(p, s->at, name, "EXPLAIN ANALYZE", "use EXPLAIN QUERY PLAN");
+            else if (returns_beside_write(statement, select, core))
+                refuse(p, s->at, name, "returning columns beside a call that writes",
+                       "read the rows, and then make a call such as queue_ack for each");
             else
                 check_core(p, core, s, name);
         }

@@ -622,6 +622,17 @@ struct select *sdb__resolve_table(struct resolver *r, struct source *source,
     return over;
 }
 
+struct select *sdb__resolve_written_table(struct resolver *r, struct source *source,
+                                          const struct names *names)
+{
+    struct sdb_sql *sql = r->schema->sql;
+    const unsigned reads = sql ? sql->locking.planned.reads : 0;
+    struct select *over = sdb__resolve_table(r, source, names);
+
+    if (sql && source->table) sql->locking.planned.reads = reads;
+    return over;
+}
+
 void sdb__resolve_apart(struct source *row)
 {
     int number = row->table ? row->table->rowid : ROWID; /* a view has none */

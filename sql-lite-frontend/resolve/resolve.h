@@ -175,6 +175,9 @@ void sdb__resolve_over(struct resolver *r, struct expr *x, struct select *over);
 /* A select over a table alone, for sdb__resolve_over: its source. */
 struct select *sdb__resolve_table(struct resolver *r, struct source *source,
                                   const struct names *names);
+/* The same for the row that is being written. The statement does not count as reading the table. */
+struct select *sdb__resolve_written_table(struct resolver *r, struct source *source,
+                                          const struct names *names);
 
 /*
  * The source is a row, which is new, old or excluded: its columns are meant only with that word

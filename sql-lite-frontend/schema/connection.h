@@ -113,6 +113,8 @@ struct sql_locking {
     bool is_used;
     bool is_exclusive;            /* the locking mode of databases that are attached from now on */
     struct database_uses planned; /* by the statement that is being planned */
+    /* Of sdb__sql_set_write_turn (api/front_end.h); may be NULL. */
+    sdb_status (*write_turn)(void *context, sdb_db *db, sdb_status (*write)(void *), void *job);
 };
 
 /* held_reads.h */

@@ -516,6 +516,7 @@ int shim_txn_read(sqlite3 *db);
  */
 int shim_txn_join_committers(sqlite3 *db);
 extern bool shim_takes_turns;
+write_turn_fn shim_txn_write_turn;
 /* A database comes to a connection, before its snapshot; and goes. It need not have come. */
 void shim_txn_join(sqlite3 *db, struct hold *hold, struct database *database);
 void shim_txn_leave(sqlite3 *db, struct hold *hold);

@@ -456,6 +456,7 @@ int shim_connect(sqlite3 *db, struct database *database)
     shim_txn_join(db, &db->own, database);
     if (shim_note(db, sdb_sql_open(database->db, &options, &db->sql)) != SQLITE_OK) return db->code;
     sdb_sql_use_locks(db->sql);
+    sdb__sql_set_write_turn(db->sql, shim_txn_write_turn);
     (void)sdb_sql_feature(db->sql, SDB_FEATURE_STANDARD_ORDER, MUTANT(drop_in_standard_order));
     sdb_sql_on_warning(db->sql, shim_warn, db);
     shim_watch(db, db->sql);

@@ -643,6 +643,7 @@ int sqlite3_finalize(sqlite3_stmt *stmt)
     if (!stmt || shim_is_inherited(db)) return SQLITE_OK;
     shim_lock(db);
     tell_time(stmt);
+    sdb_stmt_reset(stmt->stmt); /* first, since giving messages back may note a busy lock */
     code = report_outcome(stmt);
     if (stmt->next) stmt->next->before = stmt->before;
     if (stmt->before)

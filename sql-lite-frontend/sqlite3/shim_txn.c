@@ -13,6 +13,7 @@
  * Two connections of a process that wait for each other fail at once. Other deadlocks end with the
  *   busy timeout, as in SQLite.
  */
+#include <assert.h>
 #include <errno.h>
 #include <sdb/locking.h>
 #include <string.h>
@@ -358,16 +359,17 @@ static void free_writer(struct hold *hold, bool committed)
     (void)pthread_mutex_unlock(&d->mutex);
 }
 
-static int become_writer(sqlite3 *db, struct hold *hold, struct expiry_hold *expiry)
+/* Waits for the other writers of this process. */
+static int claim_writer(sqlite3 *db, const struct hold *hold, struct busy_wait *wait,
+                        struct expiry_hold *expiry)
 {
     struct database *d = hold->database;
-    struct busy_wait wait = {{0, 0}, 0};
-    int code = admit_writer(db, locking_connection(db), d->db, &wait, expiry);
+    int code = admit_writer(db, locking_connection(db), d->db, wait, expiry);
 
     if (code != SQLITE_OK) return code;
     (void)pthread_mutex_lock(&d->mutex);
     if (d->writer || d->committers) sdb__lock_wait_begin(d->db, expiry);
-    while (d->writer && code == SQLITE_OK) code = wait_for_writer(db, hold, &wait);
+    while (d->writer && code == SQLITE_OK) code = wait_for_writer(db, hold, wait);
     if (code != SQLITE_BUSY) set_awaited(db, NULL);
     if (code == SQLITE_OK) d->writer = db;
     if (code == SQLITE_OK && (code = wait_for_committers(d)) != SQLITE_OK) {
@@ -375,9 +377,17 @@ static int become_writer(sqlite3 *db, struct hold *hold, struct expiry_hold *exp
         (void)pthread_cond_broadcast(&d->freed);
     }
     (void)pthread_mutex_unlock(&d->mutex);
-    if (code != SQLITE_OK) return shim_fail(db, code, sqlite3_errstr(code));
+    return code == SQLITE_OK ? code : shim_fail(db, code, sqlite3_errstr(code));
+}
+
+static int become_writer(sqlite3 *db, struct hold *hold, struct expiry_hold *expiry)
+{
+    struct busy_wait wait = {{0, 0}, 0};
+    int code = claim_writer(db, hold, &wait, expiry);
+
+    if (code != SQLITE_OK) return code;
     code = lock_file(db, hold, &wait, expiry);
-    if (code == SQLITE_OK) code = begin_write(db, d->db);
+    if (code == SQLITE_OK) code = begin_write(db, hold->database->db);
     hold->writes = hold->took = code == SQLITE_OK;
     if (code != SQLITE_OK) free_writer(hold, false);
     return code;
@@ -391,6 +401,30 @@ static int take_writer(sqlite3 *db, struct hold *hold)
 
     sdb__lock_wait_end(hold->database->db, &expiry, code == SQLITE_BUSY);
     return code;
+}
+
+sdb_status shim_txn_write_turn(void *context, sdb_db *handle, sdb_status (*write)(void *),
+                               void *job)
+{
+    sqlite3 *db = context;
+    struct hold *hold = db->holds;
+    struct busy_wait wait = {{0, 0}, 0};
+    struct expiry_hold expiry = {0};
+    struct wait_scope waits;
+
+    while (hold && hold->database->db != handle) hold = hold->next;
+    assert(hold); /* the temporary database has none, and no messages either */
+    if (hold->writes) db->may_have_committed = true;
+    if (hold->writes || hold->is_committing) return write(job);
+    shim_waits_begin(db, &waits);
+    const bool is_writer = claim_writer(db, hold, &wait, &expiry) == SQLITE_OK;
+
+    sdb__lock_wait_end(handle, &expiry, !is_writer);
+    const sdb_status status = is_writer ? write(job) : SDB_BUSY;
+
+    shim_waits_end(&waits);
+    if (is_writer) free_writer(hold, status == SDB_OK);
+    return status;
 }
 
 static int join_committers(sqlite3 *db, struct hold *hold)

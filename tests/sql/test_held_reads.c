@@ -42,7 +42,9 @@ static void let_other_write(void)
 
 static const char *const queries[] = {
     "SELECT n FROM stock", FIRST_COUNT, "SELECT sum(n) FROM stock", "PRAGMA user_version",
-    "UPDATE stock SET note = 'd' RETURNING n"};
+    "UPDATE stock SET note = 'd' RETURNING n", "DELETE FROM stock WHERE id = 3 RETURNING n",
+    "INSERT INTO stock SELECT id + 3, n, note FROM stock RETURNING n",
+    "INSERT INTO stock(id) VALUES (2) ON CONFLICT DO UPDATE SET note = 'd' RETURNING n"};
 
 START_TEST(a_write_fails_until_the_stale_statement_has_ended)
 {
@@ -52,6 +54,22 @@ START_TEST(a_write_fails_until_the_stale_statement_has_ended)
     BALKS("CREATE TABLE t(a)", STALE);
     GIVES(FIRST_COUNT, "10");
     sdb_stmt_reset(query);
+    GIVES(OWN_WRITE ";" FIRST_COUNT, "11");
+}
+END_TEST
+
+START_TEST(a_write_that_reads_no_table_is_no_reader)
+{
+    static const char *const writes[] = {
+        "INSERT INTO stock(n) VALUES (1), (2) RETURNING id",
+        "INSERT INTO stock(n) VALUES (1) ON CONFLICT DO NOTHING RETURNING id",
+        "SELECT queue_send('q', 'x')"};
+
+    GIVES("SELECT queue_create('q'); CREATE TABLE audit(id);"
+          "CREATE TRIGGER g AFTER INSERT ON stock BEGIN INSERT INTO audit VALUES (new.id); END",
+          "1");
+    start_query(writes[_i]);
+    let_other_write();
     GIVES(OWN_WRITE ";" FIRST_COUNT, "11");
 }
 END_TEST
@@ -203,6 +221,7 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_add_loop_test(cases, a_write_fails_until_the_stale_statement_has_ended, 0,
                         sizeof queries / sizeof *queries);
+    tcase_add_loop_test(cases, a_write_that_reads_no_table_is_no_reader, 0, 3);
     tcase_add_loop_test(cases, a_transaction_keeps_the_read_that_preceded_it, 0, 2);
     tcase_add_loop_test(cases, a_statement_is_a_reader_after_its_transaction, 0, 2);
     tcase_add_test(cases, a_loop_writes_while_no_other_connection_does);

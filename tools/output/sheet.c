@@ -333,8 +333,8 @@ void sheet_begin(struct sheet *sheet, const struct sheet_style *style, sdb_stmt 
     sheet->text.limit = (size_t)16 << 30; /* the largest value, each byte escaped */
     sheet->held.limit = sheet->blob.limit = sheet->text.limit;
     sheet->is_on_screen = isatty(fileno(out));
-    sheet->fits = sheet->is_on_screen && style->fits && !*style->pager &&
-                  !sdb__stmt_takes_messages(stmt);
+    sheet->takes_messages = sdb__stmt_takes_messages(stmt);
+    sheet->fits = sheet->is_on_screen && style->fits && !*style->pager && !sheet->takes_messages;
     if (sheet->is_on_screen && style->fits && !sheet->fits) {
         sheet->boxed = *style;
         sheet->boxed.mode = SHEET_BOX;
@@ -367,16 +367,19 @@ bool sheet_row(struct sheet *sheet)
         add_row(sheet, false);
     }
     if (sheet->text.failed || sheet->held.failed) return false;
-    return sheet_write(sheet, sheet->text.data, sheet->text.size);
+    return sheet_write(sheet, sheet->text.data, sheet->text.size) && sheet_flush_messages(sheet);
 }
 
 bool sheet_end(struct sheet *sheet)
 {
+    const bool has_unwritten = sheet->rows - sheet->held_rows > sheet->flushed_rows;
     bool good = true;
 
     bytebuf_clear(&sheet->text);
     if (sheet->fits) {
         good = sheet_fit_end(sheet);
+    } else if (sheet->takes_messages && has_unwritten) {
+        good = false;
     } else if (!sheet->is_on_screen || !tool_interrupted()) {
         if (sheet->style->mode == SHEET_JSON && sheet->rows) bytebuf_add_text(&sheet->text, "]\n");
         if (sheet_is_grid(sheet->style->mode)) sheet_grid_end(sheet);
@@ -384,8 +387,11 @@ bool sheet_end(struct sheet *sheet)
             sheet_add_row_count(&sheet->text, sheet);
             bytebuf_add_byte(&sheet->text, '\n');
         }
-        good = sheet_write(sheet, sheet->text.data, sheet->text.size);
+        good = sheet_write(sheet, sheet->text.data, sheet->text.size) &&
+               sheet_flush_messages(sheet);
     }
+    if (sheet->takes_messages)
+        sdb__stmt_withhold_rows(sheet->stmt, sheet->rows - sheet->flushed_rows);
     bytebuf_done(&sheet->blob);
     bytebuf_done(&sheet->text);
     bytebuf_done(&sheet->held);

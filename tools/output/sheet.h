@@ -84,6 +84,8 @@ struct sheet {
     bool widths_known;
     bool parted; /* cells have several lines: then something stands between rows */
     bool is_on_screen, fits;
+    bool takes_messages;   /* each row is flushed, and those that are not written go back */
+    uint64_t flushed_rows; /* then: how many have been written */
     struct sheet_style boxed; /* `style` points here if fit mode writes to a pager */
     bool has_failed;       /* set by the caller if the statement ended with an error */
     bool pager_has_quit;   /* further rows are discarded, so the caller may stop */
@@ -116,6 +118,8 @@ bool sheet_is_vector(const sdb_stmt *stmt, unsigned column);
 
 /* sheet_output.c. Both return false after a failure. Closing waits for the pager. */
 bool sheet_write(struct sheet *sheet, const char *text, size_t size);
+/* After a write for a statement that takes messages: flushes it, and counts its rows. */
+bool sheet_flush_messages(struct sheet *sheet);
 bool sheet_close_output(struct sheet *sheet);
 
 #endif

@@ -14,6 +14,7 @@
 
 #include "engine/platform/os.h"
 #include "engine/text/utf8.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
 #include "tools/output/sheet.h"
@@ -251,7 +252,9 @@ void sheet_grid_row(struct sheet *sheet)
         hold_cell(sheet, &sheet->held, sheet_cell(sheet, i), width ? (size_t)width : wrap);
     }
     sheet->held_rows++;
-    if (sheet->widths_known || sheet->held.size > most) release(sheet);
+    if (sheet->widths_known || sheet->held.size > most ||
+        (sheet->takes_messages && sdb__stmt_is_on_last_message(sheet->stmt)))
+        release(sheet);
 }
 
 void sheet_grid_end(struct sheet *sheet)

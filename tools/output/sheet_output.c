@@ -42,12 +42,22 @@ static bool write_to_pager(struct sheet *sheet, const char *text, size_t size)
 bool sheet_write(struct sheet *sheet, const char *text, size_t size)
 {
     if (!size) return true;
-    if (sheet->is_on_screen && *sheet->style->pager) return write_to_pager(sheet, text, size);
+    if (sheet->is_on_screen && *sheet->style->pager && !sheet->takes_messages)
+        return write_to_pager(sheet, text, size);
     if (sheet->is_on_screen ? write_to_screen(sheet->out, text, size)
                             : fwrite(text, 1, size, sheet->out) == size)
         return true;
     if (!sheet->is_on_screen || !tool_interrupted()) tool_output_failed();
     return false;
+}
+
+bool sheet_flush_messages(struct sheet *sheet)
+{
+    if (!sheet->takes_messages) return true;
+    if (fflush(sheet->out) != 0) tool_output_failed();
+    if (ferror(sheet->out) || sheet->text.failed) return false;
+    sheet->flushed_rows = sheet->rows - sheet->held_rows;
+    return true;
 }
 
 bool sheet_close_output(struct sheet *sheet)

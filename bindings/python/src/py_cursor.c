@@ -269,6 +269,7 @@ PyObject *cursor_executescript(Cursor *self, PyObject *const *args, Py_ssize_t c
 
 static PyObject *apply_row_factory(Cursor *self, PyObject *values)
 {
+    if (!values || !self->row_factory || self->row_factory == Py_None) return values;
     PyObject *factory = Py_NewRef(self->row_factory);
     PyObject *row = factory == (PyObject *)module.row_type
                         ? row_new(module.row_type, self, values)
@@ -279,24 +280,36 @@ static PyObject *apply_row_factory(Cursor *self, PyObject *values)
     return row;
 }
 
+/* Messages can go back only until the last step, so their rows are finished before the step. */
 static PyObject *take_row(Cursor *self)
 {
     sqlite3_stmt *stmt = statement_of(self)->stmt;
     PyObject *row = row_values(self->connection, bridge_stmt(stmt), self->converters);
     int code;
 
-    if (!row) return NULL;
+    if (self->takes_messages) row = apply_row_factory(self, row);
+    if (!row || !self->statement) return row;
     code = statement_step(self->connection, stmt, false);
     if (code != SQLITE_ROW) resource_release(self->statement);
     if (code == SQLITE_ERROR) Py_CLEAR(row);
-    if (!row || !self->row_factory || self->row_factory == Py_None) return row;
-    return apply_row_factory(self, row);
+    return self->takes_messages ? row : apply_row_factory(self, row);
+}
+
+/* A fetch has failed after reading so many rows. Their messages go back, with the unread ones. */
+static void give_back_messages(Cursor *self, Py_ssize_t rows)
+{
+    if (!self->takes_messages || !self->statement) return;
+    sdb__stmt_withhold_rows(bridge_stmt(statement_of(self)->stmt), (uint64_t)rows);
+    resource_release(self->statement);
 }
 
 static PyObject *cursor_next(Cursor *self)
 {
     if (!cursor_enter(self)) return NULL;
-    return cursor_leave(self, self->statement ? take_row(self) : NULL);
+    PyObject *row = self->statement ? take_row(self) : NULL;
+
+    if (!row) give_back_messages(self, 1);
+    return cursor_leave(self, row);
 }
 
 static PyObject *cursor_fetchone(Cursor *self, PyObject *Py_UNUSED(args))
@@ -312,8 +325,11 @@ static PyObject *fetch_rows(Cursor *self, Py_ssize_t limit)
 
     if (!cursor_enter(self)) return NULL;
     rows = PyList_New(0);
-    for (Py_ssize_t i = 0; rows && self->statement && i != limit; i++)
-        if (!append_new(rows, take_row(self))) Py_CLEAR(rows);
+    for (Py_ssize_t i = 0; rows && self->statement && i != limit; i++) {
+        if (append_new(rows, take_row(self))) continue;
+        Py_CLEAR(rows);
+        give_back_messages(self, i + 1);
+    }
     return cursor_leave(self, rows);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* py_statement.c: prepared statements, their cache, and the description of their columns. */
 #include "bindings/python/src/binding.h"
+#include "sql-lite-frontend/api/front_end.h"
 
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/parse/dialect.h"
@@ -61,11 +62,25 @@ static void free_statement(PyObject *capsule)
     PyMem_Free(s);
 }
 
+/* Giving messages back may wait for the write lock, and run callbacks. */
+static void reset_unfinished(sqlite3_stmt *stmt)
+{
+    PyObject *type, *value, *traceback;
+
+    if (!sdb__stmt_takes_messages(bridge_stmt(stmt))) {
+        (void)sqlite3_reset(stmt);
+        return;
+    }
+    PyErr_Fetch(&type, &value, &traceback);
+    WITHOUT_GIL((void)sqlite3_reset(stmt));
+    PyErr_Restore(type, value, traceback);
+}
+
 static void release_statement(struct resource *resource)
 {
     struct statement *s = (struct statement *)resource;
 
-    if (sqlite3_stmt_busy(s->stmt)) (void)sqlite3_reset(s->stmt);
+    if (sqlite3_stmt_busy(s->stmt)) reset_unfinished(s->stmt);
     s->is_in_use = false;
     Py_DECREF(s->capsule);
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "engine/text/utf8.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "tools/common/encode.h"
 #include "tools/common/regexp_function.h"
 #include "tools/output/render.h"
@@ -86,9 +87,13 @@ static int print_rows(const struct tool *tool, struct result *result, bool is_js
     sdb_stmt *stmt = result->stmt;
     sdb_status status = next_row(result);
     const unsigned count = stmt ? sdb_stmt_columns(stmt) : sdb_client_columns(result->client);
-    const enum render_mode mode = is_json                 ? RENDER_JSON
-                                  : isatty(STDOUT_FILENO) ? (count > 1 ? RENDER_TABLE : RENDER_LINE)
-                                                          : (count > 1 ? RENDER_LINE : RENDER_RAW);
+    /* A table holds rows back and cuts cells, which could lose messages. */
+    const bool takes_messages = stmt && sdb__stmt_takes_messages(stmt);
+    const bool is_on_screen = isatty(STDOUT_FILENO);
+    const enum render_mode mode = is_json                                        ? RENDER_JSON
+                                  : is_on_screen && count > 1 && !takes_messages ? RENDER_TABLE
+                                  : is_on_screen || count > 1                    ? RENDER_LINE
+                                                                                 : RENDER_RAW;
     struct render render;
     bool is_written = true;
 
@@ -101,6 +106,11 @@ static int print_rows(const struct tool *tool, struct result *result, bool is_js
     for (; status == SDB_OK && is_written && !tool_interrupted(); status = next_row(result)) {
         for (unsigned i = 0; i < count; i++) read_cell(result, i, is_json);
         is_written = render_row(&render, result->cells);
+        if (!takes_messages) continue;
+        tool_flush_output();
+        if (is_written && !ferror(stdout)) continue;
+        sdb__stmt_withhold_rows(stmt, 1);
+        break;
     }
     is_written = render_end(&render, tool_interrupted()) && is_written;
     if (status != SDB_OK && status != SDB_END) return tool_fail_status(tool, status);

@@ -214,15 +214,16 @@ struct undo_head {
 static sdb_status give_back(sdb_db *db, sdb_txn *txn, sdb_slice undo, uint64_t first)
 {
     const struct undo_head *head = undo.data;
-    uint64_t partition = UINT64_MAX;
-    struct topic_take take;
+    struct topic_take take, next;
 
-    for (size_t at = sizeof *head + first * sizeof take; at < undo.size; at += sizeof take) {
+    for (size_t at = sizeof *head + first * sizeof take; at < undo.size;) {
         memcpy(&take, (const uint8_t *)undo.data + at, sizeof take);
-        if (take.partition == partition) continue;
-        partition = take.partition;
+        for (at += sizeof take; at < undo.size; at += sizeof take, take.last++) {
+            memcpy(&next, (const uint8_t *)undo.data + at, sizeof next);
+            if (next.partition != take.partition || next.first != take.last + 1) break;
+        }
         /* SDB_NOTFOUND: the topic has been dropped. */
-        TRY(topic_errors_only(sdb__topic_rewind(db, txn, head->topic, head->group, take)));
+        TRY(topic_errors_only(sdb__topic_reopen(db, txn, head->topic, head->group, take)));
     }
     return SDB_OK;
 }
@@ -253,7 +254,7 @@ static sdb_status consume_with_undo(sdb_stmt *stmt, const sdb_topic_consumer *co
     (void)snprintf(head.topic, sizeof head.topic, "%s", consumer->topic);
     (void)snprintf(head.group, sizeof head.group, "%s", consumer->group);
     TRY(sdb__buffer_append(consumed->allocator, undo, &head, sizeof head));
-    TRY(sdb_topic_poll(DB_AND_TXN(call), consumer, give_consumed, consumed));
+    TRY(sdb__topic_consume(DB_AND_TXN(call), consumer, give_consumed, consumed));
     if (undo->size == sizeof head) return SDB_OK;
     for (size_t at = sizeof head; at < undo->size; at += sizeof take) {
         memcpy(&take, undo->data + at, sizeof take);
@@ -281,7 +282,8 @@ static sdb_status poll_group(sdb_call *call, bool commits)
     TRY(sdb__builtin_number(call, 2, 1, SDB_TOPIC_BATCH_MAX, &consumer.limit));
     if (sdb_arg_type(call, 3) != SDB_NULL) TRY(sdb__builtin_text(call, 3, &consumer.member));
     status = stmt ? consume_with_undo(stmt, &consumer, &consumed)
-                  : sdb_topic_poll(DB_AND_TXN(call), &consumer, give_message, &consumed.rows);
+                  : (commits ? sdb__topic_consume : sdb_topic_poll)(DB_AND_TXN(call), &consumer,
+                                                                    give_message, &consumed.rows);
     sdb__buffer_done(consumed.allocator, &consumed.undo);
     return status == SDB_OK ? SDB_END : status;
 }

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* topic_consume.c: reads messages by offset or for a consumer group, and describes partitions. */
+#include <assert.h>
+
 #include "engine/base/heap_local.h"
 #include "services/messaging/topic/store/topic_group.h"
 
@@ -12,6 +14,7 @@ struct topic_reader {
     sdb_topic_message_fn fn;
     sdb_topic_partition_fn partition_fn;
     void *context;
+    bool reads_all_runs;
 
     const sdb_allocator *allocator;
     struct buffer fields, headers;
@@ -154,6 +157,18 @@ sdb_status sdb__topic_heartbeat(struct topic_store *store, void *consumer)
     return sdb__topic_group_save(group);
 }
 
+struct run_reader {
+    struct topic_reader *reader;
+    uint64_t end;
+};
+
+static sdb_status deliver_in_run(void *context, const struct topic_entry *entry)
+{
+    const struct run_reader *run = context;
+
+    return entry->offset < run->end ? deliver_entry(run->reader, entry) : SDB_END;
+}
+
 static sdb_status read_for_group(struct topic_store *store, void *context)
 {
     struct topic_reader *reader = context;
@@ -168,18 +183,18 @@ static sdb_status read_for_group(struct topic_store *store, void *context)
     while (consumer->limit) {
         TRY(select_oldest(group, next_ms, &reader->offset));
         reader->partition = group->log.partition;
-        TRY(sdb__topic_walk(&group->log, reader->offset, false, deliver_entry, reader));
-        if (consumer->auto_commit) TRY(sdb__topic_group_set_offset(group, reader->offset));
+        TRY(sdb__topic_walk(&group->log, reader->offset, false, deliver_in_run,
+                            &(struct run_reader){reader, group->run_end}));
+        if (consumer->auto_commit) TRY(sdb__topic_group_advance(group, reader->offset));
+        if (reader->reads_all_runs && group->run_end != UINT64_MAX) next_ms[reader->partition] = 0;
     }
     return SDB_OK;
 }
 
-sdb_status sdb_topic_poll(sdb_db *db, sdb_txn *txn, const sdb_topic_consumer *consumer,
-                          sdb_topic_message_fn fn, void *context)
+static sdb_status poll_with(sdb_db *db, sdb_txn *txn, const sdb_topic_consumer *consumer,
+                            struct topic_reader reader)
 {
-    struct topic_reader reader = {.fn = fn, .context = context};
-
-    if (!fn) return FAIL(SDB_INVALID, "the callback is NULL");
+    if (!reader.fn) return FAIL(SDB_INVALID, "the callback is NULL");
     if (!consumer || consumer->size < sizeof *consumer)
         return FAIL(SDB_INVALID, "sdb_topic_consumer.size is not set");
     if (consumer->auto_commit && !txn) return FAIL(SDB_INVALID, "auto_commit needs a transaction");
@@ -188,6 +203,20 @@ sdb_status sdb_topic_poll(sdb_db *db, sdb_txn *txn, const sdb_topic_consumer *co
     if (consumer->member)
         TRY(sdb__topic_transact(db, txn, SDB_TXN_WRITE, sdb__topic_heartbeat, &reader.consumer));
     return run_reader(db, txn, read_for_group, &reader);
+}
+
+sdb_status sdb_topic_poll(sdb_db *db, sdb_txn *txn, const sdb_topic_consumer *consumer,
+                          sdb_topic_message_fn fn, void *context)
+{
+    return poll_with(db, txn, consumer, (struct topic_reader){.fn = fn, .context = context});
+}
+
+sdb_status sdb__topic_consume(sdb_db *db, sdb_txn *txn, const sdb_topic_consumer *consumer,
+                              sdb_topic_message_fn fn, void *context)
+{
+    assert(consumer->auto_commit);
+    return poll_with(db, txn, consumer,
+                     (struct topic_reader){.fn = fn, .context = context, .reads_all_runs = true});
 }
 
 /* ---- describing --------------------------------------------------------------------------- */

@@ -7,8 +7,15 @@
  *
  * Exactly-once does not depend on that. A commit is a compare-and-set on the group's offset, so of
  * two consumers that hold the same message, only one can commit it.
+ *
+ * Messages that are given back may precede some that another consumer has committed. So the offset
+ * record is an ascending list of *bounds*, at which the state changes between committed and not.
+ * The group's offset is the first bound, and usually the only one. With the bounds 1, 3 and 6, the
+ * *runs* that are left to consume are 1 to 2, and 6 onwards.
  */
 #include "services/messaging/topic/store/topic_group.h"
+
+#include <assert.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/heap_local.h"
@@ -186,31 +193,68 @@ sdb_status sdb__topic_group_join(struct topic_group *group, const sdb_topic_cons
 
 /* ---- offsets ------------------------------------------------------------------------------ */
 
-/* Unlike sdb__topic_group_select, it does not skip what retention has removed. */
-static sdb_status read_offset(struct topic_group *group, uint64_t partition, uint64_t *out_offset)
+/* Sets group->epoch. `out_more` has the bounds after the offset, until the next read or write. */
+static sdb_status read_bounds(struct topic_group *group, uint64_t *out_offset, sdb_slice *out_more)
 {
     const struct topic_store *store = group->log.store;
     struct topic_key key;
     sdb_slice value;
-    sdb_status status;
+    const sdb_status status = sdb_get(store->txn, store->keyspace, offset_key(&key, group), &value);
 
-    TRY(sdb__topic_select(&group->log, partition));
     *out_offset = group->epoch = 0;
-    status = sdb_get(store->txn, store->keyspace, offset_key(&key, group), &value);
+    *out_more = (sdb_slice){NULL, 0};
     if (status != SDB_OK) return topic_errors_only(status);
     TRY(sdb__topic_decode(&value, out_offset, sizeof *out_offset));
-    return value.size ? sdb__topic_decode(&value, &group->epoch, sizeof group->epoch) : SDB_OK;
+    if (value.size) TRY(sdb__topic_decode(&value, &group->epoch, sizeof group->epoch));
+    *out_more = value;
+    return SDB_OK;
+}
+
+static sdb_status next_bound(sdb_slice *more, uint64_t previous, uint64_t *out_bound)
+{
+    return topic_next_number(more, out_bound) && *out_bound > previous ? SDB_OK
+                                                                       : topic_fail_damaged();
+}
+
+/* Finds the first run that ends after `from`, and sets group->run_end. */
+static sdb_status find_run(struct topic_group *group, uint64_t from, uint64_t *out_first)
+{
+    sdb_slice more;
+
+    TRY(read_bounds(group, out_first, &more));
+    while (more.size) {
+        TRY(next_bound(&more, *out_first, &group->run_end));
+        if (group->run_end > from) return SDB_OK;
+        TRY(next_bound(&more, group->run_end, out_first));
+    }
+    group->run_end = UINT64_MAX;
+    return SDB_OK;
+}
+
+/* Unlike sdb__topic_group_select, it does not skip what retention has removed. */
+static sdb_status read_offset(struct topic_group *group, uint64_t partition, uint64_t *out_offset)
+{
+    TRY(sdb__topic_select(&group->log, partition));
+    return find_run(group, 0, out_offset);
 }
 
 sdb_status sdb__topic_group_select(struct topic_group *group, uint64_t partition,
                                    uint64_t *out_offset)
 {
     TRY(read_offset(group, partition, out_offset));
+    while (group->run_end != UINT64_MAX) { /* retention or compaction may have emptied a run */
+        struct topic_entry next;
+
+        TRY(topic_errors_only(sdb__topic_peek(&group->log, *out_offset, false, &next)));
+        if (next.offset < group->run_end) break;
+        TRY(find_run(group, group->run_end, out_offset));
+    }
     if (*out_offset < group->log.head.first_offset) *out_offset = group->log.head.first_offset;
     return SDB_OK;
 }
 
-sdb_status sdb__topic_group_set_offset(struct topic_group *group, uint64_t offset)
+/* Replaces all bounds by one. */
+static sdb_status put_offset(struct topic_group *group, uint64_t offset)
 {
     const uint64_t record[] = {offset, group->epoch};
     struct topic_key key;
@@ -218,6 +262,66 @@ sdb_status sdb__topic_group_set_offset(struct topic_group *group, uint64_t offse
     if (!group->exists) TRY(sdb__topic_group_save(group));
     return sdb__topic_put(group->log.store, offset_key(&key, group), record,
                           group->epoch ? sizeof record : sizeof offset);
+}
+
+struct bounds_writer {
+    uint8_t *bytes;
+    size_t size, count;
+    uint64_t epoch;
+};
+
+/* Adds a bound, unless the offsets before it already have this state. */
+static void change_state(struct bounds_writer *to, uint64_t bound, bool is_committed)
+{
+    if (is_committed == (to->count % 2 == 0)) return;
+    to->size += sdb__varint_put(to->bytes + to->size, bound);
+    if (!to->count++) to->size += sdb__varint_put(to->bytes + to->size, to->epoch);
+}
+
+static sdb_status write_bounds(struct bounds_writer *to, uint64_t bound, sdb_slice more,
+                               const uint64_t range[2], bool is_committed)
+{
+    bool was_committed = true, has_range = false; /* the state before `bound` */
+
+    for (;; was_committed = !was_committed) {
+        if (bound > range[1] && !has_range) {
+            change_state(to, range[0], is_committed);
+            change_state(to, range[1], was_committed);
+            has_range = true;
+        }
+        if (bound == UINT64_MAX) return was_committed ? topic_fail_damaged() : SDB_OK;
+        if (bound < range[0] || has_range) change_state(to, bound, !was_committed);
+        if (more.size) TRY(next_bound(&more, bound, &bound));
+        else bound = UINT64_MAX;
+    }
+}
+
+/* Sets the state of the offsets from `first` to before `end`, in the selected partition. */
+static sdb_status mark_range(struct topic_group *group, uint64_t first, uint64_t end,
+                             bool is_committed)
+{
+    const struct topic_store *store = group->log.store;
+    struct topic_key key;
+    uint64_t offset;
+    sdb_slice more;
+
+    if (first >= end || end == UINT64_MAX) return topic_fail_damaged();
+    TRY(read_bounds(group, &offset, &more));
+    HEAP_LOCAL(uint8_t, bytes, more.size + (size_t)4 * VARINT_MAX, store->allocator);
+    struct bounds_writer to = {.bytes = bytes, .epoch = group->epoch};
+
+    if (!bytes) return SDB_NOMEM;
+    TRY(write_bounds(&to, offset, more, (uint64_t[]){first, end}, is_committed));
+    assert(to.count % 2 == 1);
+    return sdb_put(store->txn, store->keyspace, offset_key(&key, group),
+                   (sdb_slice){bytes, to.size});
+}
+
+sdb_status sdb__topic_group_advance(struct topic_group *group, uint64_t offset)
+{
+    assert(offset <= group->run_end);
+    return group->run_end == UINT64_MAX ? put_offset(group, offset)
+                                        : mark_range(group, 0, offset, true);
 }
 
 /* ---- the public functions ----------------------------------------------------------------- */
@@ -250,14 +354,17 @@ static sdb_status commit_range(struct topic_group *group, const struct group_cha
     if (first > last || last >= group->log.head.next_offset)
         return FAIL(SDB_INVALID, "offsets %llu to %llu are not a published range of partition %u",
                     first, last, change->partition);
-    if (first < offset && !MUTANT(topic_commits_twice))
-        return FAIL(SDB_CONSTRAINT, "group %s has already committed offset %llu of partition %u",
-                    group->name, first, change->partition);
+    if (first > offset) TRY(sdb__topic_group_select(group, change->partition, &offset));
     if (first > offset) TRY(topic_errors_only(sdb__topic_peek(&group->log, offset, false, &next)));
     if (next.offset < first)
         return FAIL(SDB_CONSTRAINT, "group %s must commit offset %llu of partition %u before %llu",
                     group->name, (unsigned long long)next.offset, change->partition, first);
-    return sdb__topic_group_set_offset(group, last + 1);
+    TRY(find_run(group, first, &offset));
+    if ((first < offset && !MUTANT(topic_commits_twice)) || last >= group->run_end)
+        return FAIL(SDB_CONSTRAINT, "group %s has already committed offset %llu of partition %u",
+                    group->name, first < offset ? first : (unsigned long long)group->run_end,
+                    change->partition);
+    return sdb__topic_group_advance(group, last + 1);
 }
 
 sdb_status sdb_topic_commit(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
@@ -275,7 +382,7 @@ static sdb_status seek_group(struct topic_group *group, const struct group_chang
     TRY(sdb__topic_select(&group->log, change->partition));
     end = group->log.head.next_offset;
     group->epoch = 0;
-    return sdb__topic_group_set_offset(group, change->first < end ? change->first : end);
+    return put_offset(group, change->first < end ? change->first : end);
 }
 
 sdb_status sdb_topic_seek(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
@@ -293,7 +400,7 @@ static sdb_status note_epoch(struct topic_group *group, const struct group_chang
     TRY(read_offset(group, change->take->partition, &offset));
     if (!group->epoch) {
         group->epoch = sdb__random_seed() | 1;
-        TRY(sdb__topic_group_set_offset(group, offset));
+        TRY(put_offset(group, offset));
     }
     change->take->epoch = group->epoch;
     return SDB_OK;
@@ -318,7 +425,7 @@ static sdb_status undo_take(struct topic_group *group, const struct group_change
     if (offset > take->last + 1)
         TRY(topic_errors_only(sdb__topic_peek(&group->log, take->last + 1, false, &next)));
     if (group->epoch == take->epoch && (offset == take->last + 1 || next.offset == offset))
-        return sdb__topic_group_set_offset(group, take->first);
+        return mark_range(group, take->first, offset, false);
     return FAIL(SDB_CONSTRAINT,
                 "group %s has %s since it took offsets %llu to %llu of partition %u",
                 group->name, group->epoch == take->epoch ? "gone on" : "been moved or dropped",
@@ -334,20 +441,24 @@ sdb_status sdb__topic_give_back(sdb_db *db, sdb_txn *txn, const char *topic, con
     return sdb__topic_transact(db, txn, SDB_TXN_WRITE, change_group, &change);
 }
 
-static sdb_status rewind_to_take(struct topic_group *group, const struct group_change *change)
+static sdb_status reopen_take(struct topic_group *group, const struct group_change *change)
 {
     const struct topic_take *take = change->take;
+    struct topic_entry next;
     uint64_t offset;
 
     TRY(read_offset(group, take->partition, &offset));
-    if (group->epoch != take->epoch || offset <= take->first) return SDB_OK;
-    return sdb__topic_group_set_offset(group, take->first);
+    if (group->epoch != take->epoch) return SDB_OK;
+    /* The gap after the take goes with it, so that deleted messages do not split a run. */
+    TRY(topic_errors_only(sdb__topic_peek(&group->log, take->last + 1, false, &next)));
+    return mark_range(group, take->first, next.offset == UINT64_MAX ? take->last + 1 : next.offset,
+                      false);
 }
 
-sdb_status sdb__topic_rewind(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
+sdb_status sdb__topic_reopen(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
                              struct topic_take take)
 {
-    struct group_change change = {rewind_to_take, topic, group, .take = &take};
+    struct group_change change = {reopen_take, topic, group, .take = &take};
 
     return sdb__topic_transact(db, txn, SDB_TXN_WRITE, change_group, &change);
 }

@@ -15,7 +15,8 @@ struct topic_group {
     const char *name;
     bool exists, has_changed;
     unsigned member_count;
-    uint64_t epoch; /* of the selected partition's offset; or 0 */
+    uint64_t epoch;   /* of the selected partition's offset; or 0 */
+    uint64_t run_end; /* the first committed offset after that one; or UINT64_MAX */
     uint16_t owners[SDB_TOPIC_PARTITIONS_MAX]; /* member numbers, which count from 1; 0 is none */
     struct group_member members[SDB_TOPIC_MEMBERS_MAX];
 };
@@ -37,8 +38,8 @@ sdb_status sdb__topic_group_join(struct topic_group *group, const sdb_topic_cons
 /* Selects a partition in group->log, and reads the offset at which the group continues there. */
 sdb_status sdb__topic_group_select(struct topic_group *group, uint64_t partition,
                                    uint64_t *out_offset);
-/* For the selected partition. */
-sdb_status sdb__topic_group_set_offset(struct topic_group *group, uint64_t offset);
+/* Commits all before `offset`, which is at most group->run_end, in the selected partition. */
+sdb_status sdb__topic_group_advance(struct topic_group *group, uint64_t offset);
 /* The key of the group's push subscription, which is dropped with the group. */
 sdb_slice sdb__topic_push_key(struct topic_key *key, uint64_t topic_id, const char *group);
 
@@ -57,10 +58,10 @@ sdb_status sdb__topic_note_take(sdb_db *db, sdb_txn *txn, const char *topic, con
 sdb_status sdb__topic_give_back(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
                                 struct topic_take take);
 /*
- * Moves the group back to take.first even if it has consumed more, which it then gets again. It
- * does nothing if the epoch has ended.
+ * Makes the take's messages uncommitted again, and leaves later ones as they are. It does nothing
+ * if the epoch has ended.
  */
-sdb_status sdb__topic_rewind(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
+sdb_status sdb__topic_reopen(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
                              struct topic_take take);
 
 /* ---- topic_consume.c ---------------------------------------------------------------------- */
@@ -70,6 +71,12 @@ enum poll_outlook { POLL_IS_IDLE, POLL_CHANGES_GROUP, POLL_HAS_MESSAGES };
 /* Predicts a poll without writing. */
 sdb_status sdb__topic_predict_poll(struct topic_store *store, const sdb_topic_consumer *consumer,
                                    enum poll_outlook *out_outlook);
+/*
+ * sdb_topic_poll with auto_commit. That visits one run of each partition, so that a range describes
+ * its messages. This goes on with the next runs.
+ */
+sdb_status sdb__topic_consume(sdb_db *db, sdb_txn *txn, const sdb_topic_consumer *consumer,
+                              sdb_topic_message_fn fn, void *context);
 /* A topic_store_fn for the first half of a poll: joins and rebalances for a sdb_topic_consumer. */
 sdb_status sdb__topic_heartbeat(struct topic_store *store, void *consumer);
 

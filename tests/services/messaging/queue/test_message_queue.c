@@ -235,7 +235,7 @@ START_TEST(bad_input_changes_nothing)
     SAYS(SEND(NULL, "a", .delay_ms = UINT64_MAX), SDB_INVALID, "delay_ms");
     COUNTS_ARE("0 0 0 0");
     query("SELECT queue_send('q', zeroblob(1048576)) FROM generate_series(1, 5)");
-    ROWS_ARE("SELECT count(*), typeof(body) FROM queue_receive('q', 9)", "4 blob");
+    ROWS_ARE("SELECT count(*), typeof(body) FROM queue_receive('q', 9) GROUP BY 2", "4 blob");
 }
 END_TEST
 
@@ -253,7 +253,8 @@ START_TEST(select_that_writes_is_a_write_statement)
           "SELECT queue_send('q', 'd') AS id ORDER BY id;"
           "WITH s(id) AS (SELECT queue_send('q', 'e')) SELECT id, id FROM s WHERE id > 0");
     ROWS_ARE("SELECT body FROM queue_receive('q') LEFT JOIN t", "a a");
-    ROWS_ARE("SELECT iif(queue_ack('q', receipt), body, '') FROM queue_receive('q', 9)", "b c d e");
+    ROWS_ARE("CREATE TABLE acked(body); INSERT INTO acked SELECT iif(queue_ack('q', receipt), "
+             "body, '') FROM queue_receive('q', 9) RETURNING body", "b c d e");
     query("SELECT queue_purge('q'); SELECT queue_send('q', 1) FROM generate_series(1, 300);"
           "SELECT queue_send('q', body) FROM queue_messages('q')");
     COUNTS_ARE("600 0 0 0");

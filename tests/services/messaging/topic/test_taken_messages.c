@@ -65,6 +65,12 @@ START_TEST(a_query_that_could_drop_rows_is_refused)
         {"SELECT DISTINCT ON (length(v)) v FROM @", "filter"},
         {"SELECT DISTINCT length(v) FROM @", "duplicates"},
         {"SELECT v FROM @ GROUP BY length(v)", "duplicates"},
+        {"SELECT v FROM @ WHERE false", "WHERE"},
+        {"SELECT v, count(*) FROM @", "neither grouped"},
+        {"SELECT upper(v), max(v) FROM @ GROUP BY length(v)", "neither grouped"},
+        {"SELECT (SELECT v), count(*) FROM @", "neither grouped"},
+        {"SELECT v, topic_publish('t', 'seen') FROM @", "beside a call that writes"},
+        {"SELECT v FROM (SELECT v, queue_send('once', 1) FROM @)", "beside a call that writes"},
         {"SELECT v FROM @ EXCEPT SELECT 'a'", "EXCEPT"},
         {"SELECT 'a' INTERSECT SELECT v FROM @ UNION ALL SELECT 1", "INTERSECT"},
         {"SELECT * FROM @ JOIN log USING (v)", "LEFT JOIN"},
@@ -86,6 +92,7 @@ START_TEST(a_query_that_could_drop_rows_is_refused)
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         BALKS(with_source(cases[i][0], _i), cases[i][1]);
+    BALKS("SELECT body, queue_ack('leased', receipt) FROM queue_receive('leased', 9)", "for each");
     REST_IS("a;b;c;d;e");
 }
 END_TEST
@@ -95,6 +102,10 @@ START_TEST(a_query_that_keeps_every_row_runs)
     static const char *const cases[][2] = {
         {"SELECT m.v FROM @ AS m LEFT JOIN log USING (v) ORDER BY 1 DESC", "e;d;c;b;a"},
         {"SELECT count(*), max(v) FROM @ GROUP BY length(v)", "5|e"},
+        {"SELECT length(v) + 1 AS n, count(*) FROM @ GROUP BY n", "2|5"},
+        {"SELECT v, count(*) FROM @ GROUP BY 1", "a|1;b|1;c|1;d|1;e|1"},
+        {("INSERT INTO log SELECT v FROM @ WHERE true ON CONFLICT DO UPDATE SET v = 0;"
+          "SELECT count(*) FROM log"), "5"},
         {"SELECT 1 UNION SELECT 1 UNION ALL SELECT v FROM @", "1;a;b;c;d;e"},
         {"INSERT INTO log SELECT v FROM @; SELECT count(*) FROM log", "5"}};
 
@@ -205,6 +216,85 @@ START_TEST(a_group_goes_back_in_each_partition_unless_it_was_moved)
 }
 END_TEST
 
+START_TEST(a_consumer_writes_for_each_row_beside_a_producer)
+{
+    sdb_sql *producer;
+    sdb_stmt *stmt;
+    sdb_status status;
+
+    MUST(sdb_sql_open(db, NULL, &producer));
+    MUST(sdb_stmt_prepare(sql, with_source("SELECT v FROM @", _i), SDB_SQL_WHOLE, &stmt, NULL));
+    while ((status = sdb_stmt_step(stmt)) == SDB_OK) {
+        MUST(sdb_sql_exec(producer, "SELECT topic_publish('t', 'z'), queue_send('once', 'z'), "
+                          "queue_send('leased', 'z')", NULL, NULL));
+        DO("INSERT INTO log VALUES (NULL)");
+    }
+    ck_assert_int_eq(status, SDB_END);
+    sdb_stmt_free(stmt);
+    sdb_sql_close(producer);
+    GIVES("SELECT count(*) FROM log", "5");
+    REST_IS("z;z;z;z;z");
+}
+END_TEST
+
+#define TAKE(limit) "SELECT value FROM topic_consume('t', 'g', " #limit ")"
+
+START_TEST(a_give_back_leaves_later_commits_alone)
+{
+    sdb_stmt *stmt = read_until(TAKE(3), 'a');
+
+    GIVES(TAKE(1), "d");
+    sdb_stmt_free(stmt);
+    if (_i == 0) {
+        GIVES(TAKE(9), "b;c;e");
+    } else if (_i == 1) {
+        GIVES("SELECT value FROM topic_poll('t', 'g')", "b;c");
+        BALKS("SELECT topic_commit('t', 'g', 0, 1, 4)", "already committed offset 3");
+        BALKS("SELECT topic_commit('t', 'g', 0, 4)", "must commit offset 1");
+        GIVES("SELECT topic_commit('t', 'g', 0, 1); SELECT topic_commit('t', 'g', 0, 2)", "1;1");
+        BALKS("SELECT topic_commit('t', 'g', 0, 3)", "already committed offset 3");
+        GIVES(TAKE(9), "e");
+    } else if (_i == 2) {
+        GIVES("SELECT topic_seek('t', 'g', '{\"offset\": 2}');" TAKE(9), "1;c;d;e");
+    } else {
+        GIVES("SELECT topic_create('t', '{\"retention_messages\": 3}');"
+              "SELECT topic_publish('t', 'f')", "1;5");
+        GIVES("SELECT value FROM topic_poll('t', 'g'); SELECT topic_commit('t', 'g', 0, 4, 5)",
+              "e;f;1");
+    }
+    GIVES(TAKE(9), "");
+}
+END_TEST
+
+START_TEST(overlapping_queries_return_each_message_once)
+{
+    enum { MESSAGES = 300, QUERIES = 5 };
+    sdb_stmt *queries[QUERIES];
+    bool is_returned[MESSAGES] = {false};
+    uint32_t random = (uint32_t)_i;
+
+    GIVES("SELECT count(topic_publish('t', 1)) FROM generate_series(6, 300)", "295");
+    for (int i = 0; i < QUERIES; i++)
+        MUST(sdb_stmt_prepare(sql, "SELECT \"offset\" FROM topic_consume('t', 'g', 7)",
+                              SDB_SQL_WHOLE, &queries[i], NULL));
+    for (int count = 0, steps = 0; count < MESSAGES; steps++) {
+        random = random * 1664525 + 1013904223;
+        sdb_stmt *query = queries[(random >> 8) % QUERIES];
+
+        ck_assert_int_lt(steps, 20 * MESSAGES);
+        if (random >> 30 == 0) {
+            sdb_stmt_reset(query);
+        } else if (sdb_stmt_step(query) == SDB_OK) {
+            ck_assert(!is_returned[sdb_stmt_int(query, 0)]);
+            is_returned[sdb_stmt_int(query, 0)] = true;
+            count++;
+        }
+    }
+    for (int i = 0; i < QUERIES; i++) sdb_stmt_free(queries[i]);
+    GIVES(TAKE(9), "");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("taken messages");
@@ -219,6 +309,9 @@ int main(void)
     tcase_add_loop_test(cases, messages_that_the_statement_has_passed_on_stay_taken, 0, SOURCES);
     tcase_add_loop_test(cases, a_give_back_follows_the_transaction_of_its_take, 0, SOURCES);
     tcase_add_test(cases, a_group_goes_back_in_each_partition_unless_it_was_moved);
+    tcase_add_loop_test(cases, a_consumer_writes_for_each_row_beside_a_producer, 0, SOURCES);
+    tcase_add_loop_test(cases, a_give_back_leaves_later_commits_alone, 0, 4);
+    tcase_add_loop_test(cases, overlapping_queries_return_each_message_once, 0, 4);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
