@@ -102,8 +102,7 @@ bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struc
                                 .alias = "excluded"};
     if (sdb__name_compare(there->alias ? there->alias : there->name, "excluded") == 0)
         excluded->alias = ""; /* that is the table itself then */
-    over = has_update(change) ? sdb__resolve_table(r, there, names)
-                              : sdb__resolve_written_table(r, there, names);
+    over = (has_update(change) ? sdb__resolve_table : sdb__resolve_written_table)(r, there, names);
     (void)sdb__resolve_written_table(r, excluded, names);
     if (r->p->status != SDB_OK) return false;
     there->next = excluded;

@@ -106,6 +106,20 @@ static bool is_in_memory(const sqlite3 *db)
     return !db->database->is_placeholder && strcmp(sdb_path(db->database->db), ":memory:") == 0;
 }
 
+/* Replaces a named, empty database in memory that has no other connection by an encrypted one. */
+static int encrypt_shared_memory(sqlite3 *db, const sdb_encryption_key *key)
+{
+    /* If another thread creates it meanwhile, the key is checked like one in a URI. */
+    const struct place place = {
+        .name = shim_uri_name(db->database->name + strlen(MEMORY_NAME_PREFIX), db->filename),
+        .memory = true, .joined = true, .has_uri_key = true, .key = key};
+    int code = place.name ? shim_use_placeholder(db) : shim_note(db, SDB_NOMEM);
+
+    if (code == SQLITE_OK) code = shim_reopen(db, &place);
+    free(place.name);
+    return code;
+}
+
 /* A new database in memory is encrypted, so that its copies are. */
 static int use_key_in_memory(sqlite3 *db, const sdb_encryption_key *key)
 {
@@ -115,7 +129,7 @@ static int use_key_in_memory(sqlite3 *db, const sdb_encryption_key *key)
     if (!has_no_commit(d->db) || (d->name && d->uses > 1))
         return shim_fail(db, SQLITE_ERROR, "the database in memory is already in use, and cannot "
                          "be encrypted; give the key first, on its first connection");
-    return d->name ? shim_encrypt_shared_memory(db, key)
+    return d->name ? encrypt_shared_memory(db, key)
                    : shim_reopen(db, &(struct place){.memory = true, .key = key});
 }
 

@@ -50,7 +50,5 @@ int shim_export(sqlite3 *db, const char *target, const char *source);
 /* These three are in shim_open.c. The second replaces the main database. */
 int shim_find_database(sqlite3 *db, const struct place *place, struct database **out);
 int shim_reopen(sqlite3 *db, const struct place *place);
-/* Replaces a named, empty database in memory that has no other connection by an encrypted one. */
-int shim_encrypt_shared_memory(sqlite3 *db, const sdb_encryption_key *key);
 
 #endif

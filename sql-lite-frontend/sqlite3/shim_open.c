@@ -660,19 +660,6 @@ int shim_reopen(sqlite3 *db, const struct place *place)
     return code;
 }
 
-int shim_encrypt_shared_memory(sqlite3 *db, const sdb_encryption_key *key)
-{
-    /* If another thread creates it meanwhile, the key is checked like one in a URI. */
-    const struct place place = {
-        .name = shim_uri_name(db->database->name + strlen(MEMORY_NAME_PREFIX), db->filename),
-        .memory = true, .joined = true, .has_uri_key = true, .key = key};
-    int code = place.name ? shim_use_placeholder(db) : shim_note(db, SDB_NOMEM);
-
-    if (code == SQLITE_OK) code = shim_reopen(db, &place);
-    free(place.name);
-    return code;
-}
-
 int shim_refresh_copy(sqlite3 *db)
 {
     const struct place place = {.name = db->database->name, .readonly = true, .must_exist = true,

@@ -92,7 +92,9 @@ START_TEST(what_is_refused_now_works_where_it_is_stored)
     open_golden("keys1.sdb");
     DO("ALTER TABLE word RENAME a TO z; ALTER TABLE word ADD c");
     GIVES("INSERT INTO word(z) VALUES(1); SELECT * FROM word, idle", "8|a|NULL|7");
-    GIVES("ATTACH ':memory:' AS other; CREATE TABLE other.t AS SELECT 9 x; SELECT * FROM far", "9");
+    BALKS("ATTACH ':memory:' AS other; CREATE TABLE other.t AS SELECT 9 x; SELECT * FROM far",
+          "stored SQL cannot name another database");
+    GIVES("DROP VIEW far; CREATE TEMP VIEW far AS SELECT x FROM other.t; SELECT * FROM far", "9");
 }
 END_TEST
 

@@ -38,8 +38,8 @@ START_TEST(log_follows_a_renamed_folder)
     db = safety_open("data/a.sdb", 0);
     SYSTEM_OK(rename("data", "moved"));
     SYSTEM_OK(mkdir("data", 0777));
-    leave_crashed("data/a.sdb");
     safety_put(db, "a", "moved");
+    leave_crashed("data/a.sdb");
     safety_crash(db);
     safety_expect("data/a.sdb", "a", "kept");
     safety_expect("moved/a.sdb", "a", "moved");

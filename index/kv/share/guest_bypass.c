@@ -131,3 +131,16 @@ sdb_status sdb__call_refused_in_bypass(struct call *call)
     return FAIL(SDB_CONFLICT, "the process that owns %s was stopped during this transaction: "
                 "retry it", guest->db->path);
 }
+
+bool sdb__guest_has_owner(sdb_db *db)
+{
+    struct guest *guest = db->guest;
+    struct address owner;
+
+    if (pthread_mutex_trylock(&guest->connect_mutex) != 0) return true; /* it is finding one */
+    const bool has = guest->hosted ? !guest->hosted->host->is_reader
+                                   : sdb__guest_sees_owner(guest, &owner);
+
+    (void)pthread_mutex_unlock(&guest->connect_mutex);
+    return has;
+}

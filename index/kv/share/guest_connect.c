@@ -17,7 +17,6 @@
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
 #include "engine/platform/os.h"
-#include "index/kv/core/takeover.h"
 #include "index/kv/core/unlock.h"
 #include "index/kv/share/key_proof.h"
 #include "index/kv/share/share_guest.h"
@@ -181,19 +180,6 @@ bool sdb__guest_sees_owner(const struct guest *guest, struct address *out)
 {
     return sdb__board_find_owner(&guest->member, guest->member.fd, out) &&
            out->token != guest->member.silent_token;
-}
-
-bool sdb__guest_has_owner(sdb_db *db)
-{
-    struct guest *guest = db->guest;
-    struct address owner;
-
-    if (pthread_mutex_trylock(&guest->connect_mutex) != 0) return true; /* it is finding one */
-    const bool has = guest->hosted ? !guest->hosted->host->is_reader
-                                   : sdb__guest_sees_owner(guest, &owner);
-
-    (void)pthread_mutex_unlock(&guest->connect_mutex);
-    return has;
 }
 
 /* The length of a short wait, without the time for which this process may have been stopped. */
