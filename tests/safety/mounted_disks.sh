@@ -48,6 +48,22 @@ is "$("$sdb" disk/a.sdb "INSERT INTO t VALUES(1); SELECT count(*) - 1 FROM t")" 
     "with room it can be written again"
 umount disk
 
+truncate -s 32M ext4.image
+if mkfs.ext4 -q -m 25 ext4.image >/dev/null 2>&1 && mount -o loop ext4.image disk 2>/dev/null; then
+    "$sdb" disk/a.sdb "CREATE TABLE t(a); $(inserts 1 100)"
+    fallocate -l "$(($(stat -f -c '%a * %S' disk) + 65536))" disk/filler
+    is "$(stat -f -c %a disk)" 0 "ext4 has only root's reserve left"
+    run "$sdb" disk/a.sdb "$(inserts 1 1000) DROP TABLE t; CREATE TABLE t(a)"
+    is "$status:$err" 0: "root can use it"
+    inserts 200 100 | "$sdb" disk/a.sdb 2>errors
+    like "$(cat errors)" "*this change needs*" "until that is full too"
+    run "$sdb" disk/a.sdb "DROP TABLE t"
+    is "$status:$err" 0: "and can then free it"
+    umount disk
+else
+    skip "cannot mount ext4"
+fi
+
 truncate -s 128M image
 if ! mkfs.btrfs -q image >/dev/null 2>&1 || ! mount -o loop image disk 2>/dev/null; then
     skip "cannot mount btrfs"

@@ -11,8 +11,10 @@
 #include <sys/auxv.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <sys/xattr.h>
+#include <unistd.h>
 
 #include "engine/platform/os_internal.h"
 
@@ -143,12 +145,38 @@ int sdb__os_wait_readable(int fd, int timeout_ms)
     return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, timeout_ms);
 }
 
+/* Root of another user namespace is an ordinary user to the file system. */
+static bool is_real_root(void)
+{
+    const ino_t initial_namespace = 0xEFFFFFFD; /* PROC_USER_INIT_INO of the kernel */
+    struct stat about;
+
+    return geteuid() == 0 && stat("/proc/self/ns/user", &about) == 0 &&
+           about.st_ino == initial_namespace;
+}
+
+/*
+ * ext4 omits two reserves from f_bavail: root's, and its own of 2% or 4,096 blocks. An overlay
+ * reports the numbers of its upper file system, which is btrfs if it has no count of inodes.
+ */
+static uint64_t usable_blocks(const struct statfs *about)
+{
+    enum { OWN_BLOCKS_MAX = 4096, OWN_SHARE = 40 }; /* f_blocks omits the metadata */
+    const uint64_t share = about->f_blocks / OWN_SHARE;
+    const uint64_t own = share < OWN_BLOCKS_MAX ? share : OWN_BLOCKS_MAX;
+    const bool is_ext4 = about->f_type == EXT4_SUPER_MAGIC ||
+                         (about->f_type == OVERLAYFS_SUPER_MAGIC && about->f_files);
+
+    return is_ext4 && about->f_bfree > about->f_bavail + own && is_real_root()
+               ? about->f_bfree - own : about->f_bavail;
+}
+
 uint64_t sdb__os_free_space(int fd)
 {
     struct statfs about;
 
     if (fstatfs(fd, &about) != 0 || !about.f_blocks) return UINT64_MAX;
-    return (uint64_t)about.f_bavail * (uint64_t)about.f_frsize;
+    return usable_blocks(&about) * (uint64_t)about.f_frsize;
 }
 
 bool sdb__os_is_local_file(int fd)
