@@ -176,11 +176,16 @@ static inline size_t wal_stored_bytes(const struct wal *wal, size_t payload)
     return wal_record_bytes(payload + cipher_overhead(wal->identity.cipher));
 }
 
+static inline size_t wal_payload_limit(void)
+{
+    return (size_t)TUNABLE("log_record_bytes", WAL_RECORD_MAX, 256);
+}
+
 /* Payload of the next record, given the segment's room; 0: nothing more goes into this segment. */
 static inline size_t wal_cut(const struct wal *wal, uint64_t room, uint64_t left)
 {
     enum { STUB = 64 }; /* a body is not split for the sake of less room than this */
-    const size_t limit = (size_t)TUNABLE("log_record_bytes", WAL_RECORD_MAX, 256);
+    const size_t limit = wal_payload_limit();
     size_t most = left < limit ? (size_t)left : limit;
     const size_t seal = cipher_overhead(wal->identity.cipher);
 

@@ -266,10 +266,12 @@ void sdb__wal_limit_segments(struct wal *wal, uint64_t bytes)
 
 uint64_t sdb__wal_growth_bytes(struct wal *wal, uint64_t bytes)
 {
-    enum { HEADER_SHARE = 8, SEGMENTS_AHEAD = 2 }; /* headers and seals, of the smallest records */
+    enum { SEGMENTS_AHEAD = 2, HEADER_SHARE = WAL_SEGMENT_LEAST / WAL_SEGMENT_HEADER / 2 };
+    const size_t payload = wal_payload_limit();
     uint64_t growth = 0;
 
-    bytes += bytes / HEADER_SHARE + WAL_SEGMENT_HEADER;
+    bytes += (bytes / payload + 1) * (wal_stored_bytes(wal, payload) - payload);
+    bytes += bytes / HEADER_SHARE + WAL_SEGMENT_HEADER; /* the headers and ends of segments */
     pthread_mutex_lock(&wal->mutex);
     uint64_t room = wal_segment_end(wal->tail) - wal->position;
     bool has_two = wal->head != wal->tail;
