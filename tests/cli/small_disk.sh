@@ -66,4 +66,41 @@ for engine in "" "ENGINE = LSM"; do
         recovers "$engine" 7 $restarts "DROP INDEX i; VACUUM;"
     done
 done
+
+# on_disk MIB SQL...: runs each argument in a process of its own.
+on_disk()
+{
+    # shellcheck disable=SC2016 # the inner shell expands it
+    run unshare -rm sh -c 'mount -t tmpfs -o "size=$2m" tmpfs small && sdb=$1 && shift 2 &&
+        for sql; do echo "$sql" | "$sdb" small/t.sdb; done' sh "$sdb" "$@"
+}
+rows="CREATE TABLE t(id INTEGER PRIMARY KEY, n, x);
+    INSERT INTO t SELECT value, 1, hex(randomblob(50)) FROM generate_series(1, 85000);"
+on_disk 32 "$rows" "UPDATE t SET x = lower(x);" "ALTER TABLE t DROP COLUMN n;" \
+    "SELECT count(*) FROM t WHERE x = lower(x);"
+is "$out$err" 85000 "9 MiB are inserted, updated and altered on a disk of 32 MiB"
+on_disk 36 "$rows" "CREATE INDEX i ON t(x);" "SELECT count(*) FROM t INDEXED BY i WHERE x > '';"
+is "$out$err" 85000 "and indexed on one of 36 MiB"
+
+# both ROWS: a transaction that adds to two files.
+both()
+{
+    printf 'BEGIN;'
+    for file in main u; do
+        printf 'INSERT INTO %s.t SELECT hex(randomblob(60)) FROM generate_series(1, %s);' $file "$1"
+    done
+    echo "COMMIT;"
+}
+attach="ATTACH 'small/u.sdb' AS u;"
+for disk in 5:60 6:60 8:60 16:3000; do
+    on_disk "${disk%:*}" "$attach CREATE TABLE t(k); CREATE INDEX i ON t(k);
+        CREATE TABLE u.t(k); CREATE INDEX u.i ON t(k);" \
+        "$(printf '.bail off\n%s\n' "$attach"; yes "$(both "${disk#*:}")" | head -n $((
+            ${disk%:*} * 2000 / ${disk#*:})))
+        SELECT count(*) > 0 AND count(*) = (SELECT count(*) FROM u.t) FROM main.t;" \
+        "$attach DROP TABLE main.t; DROP TABLE u.t; SELECT 'dropped';"
+    like "$(echo "$out" | tr '\n' ' '):$err" "1 dropped :*No space left*" \
+        "attached files fill the disk together, and stay equal (MiB:rows $disk)"
+    is "$(echo "$err" | grep -vc 'this change needs')" 0 "each refusal precedes the decision"
+done
 done_testing

@@ -2,6 +2,7 @@
 /* test_disk_room.c: a database that has filled its own disk can be freed from inside. */
 #include <string.h>
 
+#include <sdb/prepared.h>
 #include <sdb/snapshot.h>
 
 #include "engine/base/bloom.h"
@@ -332,6 +333,103 @@ START_TEST(handle_without_a_log_is_freed_too)
 }
 END_TEST
 
+/* The others add to the same index, and so spread its entries over more pages. */
+START_TEST(prepared_transaction_is_finished_on_a_full_disk)
+{
+    enum { ROWS = 600 };
+    const enum restart how = (enum restart)(_i % RESTARTS);
+    const bool commits = _i / RESTARTS != 2;
+    struct table t = create_table(SDB_ENGINE_BTREE,
+                                  (struct sim_faults){.capacity = UINT64_C(12) * MIB},
+                                  kv_options(4096));
+    sdb_txn *txn = kv_begin(t.db, SDB_TXN_WRITE);
+
+    if (_i / RESTARTS == 1) t.value_size = 3000;
+    for (; t.end < ROWS; t.end++) OK(change_row(&t, txn, t.end, true));
+    OK(sdb_txn_prepare(txn, "p"));
+    t.value_size = VALUE;
+    restart(&t, how);
+    fill(&t);
+    ck_assert_uint_gt(t.end * VALUE, t.capacity / 8);
+    restart(&t, how);
+    OK(commits ? sdb_prepared_commit(t.db, "p") : sdb_prepared_abort(t.db, "p"));
+    restart(&t, how);
+    expect_count(&t, commits ? t.end : t.end - ROWS);
+    delete_all(&t);
+    OK(insert(&t, 100));
+    free_table(&t);
+}
+END_TEST
+
+static sdb_status put_rows(struct table *t, uint64_t count)
+{
+    t->has_index = false;
+    return change_rows(t, 0, count, 1, true);
+}
+
+/* The log and the new leaves each take about the size of the data. */
+START_TEST(ascending_rows_may_take_a_third_of_the_disk)
+{
+    struct table t = create_table(_i ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE,
+                                  (struct sim_faults){.capacity = UINT64_C(20) * MIB},
+                                  kv_options(8192));
+    uint64_t count = t.capacity / 2 / (VALUE + 8);
+
+    while (put_rows(&t, count) != SDB_OK) ck_assert_uint_gt(count -= 1000, 0);
+    ck_assert_uint_gt(count * (VALUE + 8), t.capacity / 3);
+    restart(&t, KILL);
+    expect_count(&t, count);
+    delete_all(&t);
+    free_table(&t);
+}
+END_TEST
+
+/* Recovery would leave the leaves partly empty, if the log had the keys in this order. */
+START_TEST(scattered_keys_of_a_new_index_fill_their_leaves)
+{
+    enum { KEY = 120 };
+    sdb_options options = kv_options(8192);
+
+    options.cache_bytes = UINT64_C(64) * MIB;
+    options.txn_memory_bytes = _i ? UINT64_C(2) * MIB : options.cache_bytes; /* 1: it spills */
+    struct table t = create_table(SDB_ENGINE_BTREE,
+                                  (struct sim_faults){.capacity = UINT64_C(12) * MIB}, options);
+    const uint64_t count = t.capacity / 3 / KEY;
+    sdb_keyspace *rows = kv_keyspace(t.db, "rows");
+    sdb_txn *txn = kv_begin(t.db, SDB_TXN_WRITE);
+
+    for (uint64_t i = 0; i < count; i++) {
+        const uint64_t key[KEY / sizeof(uint64_t)] = {bloom_mix(i), i};
+
+        MUST(sdb_put(txn, rows, (sdb_slice){key, KEY}, kv_slice("")));
+    }
+    OK(sdb_txn_commit(txn));
+    restart(&t, KILL);
+    t.has_index = false;
+    expect_count(&t, count);
+    free_table(&t);
+}
+END_TEST
+
+START_TEST(rows_are_replaced_unless_their_growth_does_not_fit)
+{
+    struct table t = create_table(SDB_ENGINE_BTREE,
+                                  (struct sim_faults){.capacity = UINT64_C(20) * MIB},
+                                  kv_options(8192));
+    const uint64_t count = t.capacity / 4 / VALUE;
+
+    OK(put_rows(&t, count));
+    restart(&t, CLOSE); /* removes the large segment of the log */
+    t.value_size = VALUE + 20; /* each leaf would split */
+    IS(put_rows(&t, count), SDB_FULL);
+    t.value_size = VALUE;
+    OK(put_rows(&t, count));
+    restart(&t, KILL);
+    expect_count(&t, count);
+    free_table(&t);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("disk room");
@@ -346,6 +444,10 @@ int main(void)
     tcase_add_loop_test(tests, growing_updates_leave_room_for_deletions, 0, 2);
     tcase_add_loop_test(tests, snapshot_that_holds_the_disk_can_be_dropped, 0, 2);
     tcase_add_test(tests, handle_without_a_log_is_freed_too);
+    tcase_add_loop_test(tests, prepared_transaction_is_finished_on_a_full_disk, 0, 3 * RESTARTS);
+    tcase_add_loop_test(tests, ascending_rows_may_take_a_third_of_the_disk, 0, 2);
+    tcase_add_test(tests, rows_are_replaced_unless_their_growth_does_not_fit);
+    tcase_add_loop_test(tests, scattered_keys_of_a_new_index_fill_their_leaves, 0, 2);
     suite_add_tcase(suite, tests);
     return kv_main(suite);
 }

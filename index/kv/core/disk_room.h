@@ -16,6 +16,9 @@
  * while less than twice the whole reserve is free. There is no credit then, and each checkpoint
  * returns the file's free blocks to the file system, where the log can use them too.
  *
+ * The last phase of a two-phase commit cannot be refused. So each measurement also leaves the room
+ * that has been *promised* to the prepared transactions (prepared_room.h).
+ *
  * Blocks that no checkpoint names, such as those of a spill, need no claim: they are free again
  * after a failure or a crash. The implementation is upkeep/disk_room.c.
  */
@@ -36,7 +39,11 @@ struct room_claim {
     enum room_level level;
     uint64_t log_bytes, page_bytes; /* upper bounds of what is not on the disk yet */
     uint64_t replaced_bytes;        /* of page_bytes: the checkpoint frees as much again */
+    uint64_t spill_bytes;           /* in the file, and free for pages once they are applied */
+    const struct write_set *writes; /* of the commit, or NULL */
+    bool counts_promised;           /* the cheap bound for prepared transactions will not do */
     /* Results of a measurement. */
+    uint64_t owed_bytes; /* without the reserve */
     uint64_t needed_bytes, free_bytes;
     bool uses_reserve; /* it would not have fitted at ROOM_ADD */
 };
@@ -74,6 +81,11 @@ SDB_MUST_USE sdb_status sdb__disk_room_recover(sdb_db *db, const struct room_cla
 /* Claims room for work that is not a commit. With 0 bytes, it judges what has just been written. */
 SDB_MUST_USE sdb_status sdb__disk_room_require(sdb_db *db, enum room_level level,
                                                uint64_t page_bytes);
+/*
+ * Checks that the last phases of a commit over several databases fit together, where those share a
+ * disk. It cannot count a database that another process owns.
+ */
+SDB_MUST_USE sdb_status sdb__disk_room_require_together(sdb_db *const *dbs, unsigned count);
 /* While the disk is short, makes the checkpoint that frees deleted or replaced pages. */
 void sdb__disk_room_reclaim(sdb_db *db);
 

@@ -18,6 +18,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/disk_room.h"
 #include "index/kv/core/no_log.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/prepared/prepared_txn.h"
@@ -245,6 +246,17 @@ static sdb_status prepare_all(struct coordination *c)
     return SDB_OK;
 }
 
+/* Each prepare has claimed the room for its last phase, but from the same free space. */
+static sdb_status require_room(const struct coordination *c)
+{
+    sdb_db *dbs[PARTICIPANTS_MAX];
+
+    for (unsigned i = 0; i < c->count; i++) dbs[i] = c->parts[i].db;
+    const sdb_status status = sdb__disk_room_require_together(dbs, c->count);
+
+    return status > SDB_OK ? sdb__status_add(SDB_READONLY, "not committed") : status;
+}
+
 static sdb_status withdraw_decision(struct coordination *c)
 {
     TRY(sdb__io_truncate(c->decision.file, 0));
@@ -351,6 +363,7 @@ static sdb_status coordinate(sdb_txn **txns, size_t count)
     }
     if (!c.count) return SDB_END;
     status = prepare_all(&c);
+    if (status == SDB_OK) status = require_room(&c);
     if (status == SDB_OK) status = commit_others(&c);
     while (c.other_count) sdb_txn_abort(c.others[--c.other_count]);
     return finish_all(&c, status == SDB_OK ? c.late_error : status);

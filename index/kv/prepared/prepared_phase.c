@@ -107,6 +107,7 @@ static sdb_status put_records(sdb_txn *txn, struct prepared_txn *p)
     TRY(sdb__keyspace_prepared(txn->db, &records));
     TRY(sdb__writes_settle(&txn->writes));
     p->original = txn->writes;
+    p->key_count = p->original.range_ops ? 0 : p->original.count;
     txn->writes = empty;
     txn->writes.serial = p->original.serial;
     sdb__writes_may_spill(&txn->writes, p->original.pager, p->original.limit_bytes,
@@ -159,8 +160,9 @@ static sdb_status fail_damaged(const struct prepared_txn *p)
                 "a backup", p->info.id);
 }
 
-/* Moves the whole operations of `stream` to the transaction. */
-static sdb_status take_ops(sdb_txn *txn, const struct prepared_txn *p, struct buffer *stream)
+/* Visits the whole operations of `stream`, and removes them from it. */
+static sdb_status take_ops(const struct prepared_txn *p, struct buffer *stream, stored_op_fn visit,
+                           void *context)
 {
     const uint8_t *at = stream->data, *end = at + stream->size;
     struct kv_op op;
@@ -171,7 +173,7 @@ static sdb_status take_ops(sdb_txn *txn, const struct prepared_txn *p, struct bu
 
         if (op.superseded) continue;
         if (!keyspace) return fail_damaged(p);
-        status = sdb__host_add_op(txn, keyspace, &op);
+        status = visit(context, keyspace, &op);
         TRY(status == SDB_PEER ? fail_damaged(p) : status);
     }
     if (!sdb__op_is_begun(at, end)) return fail_damaged(p);
@@ -180,29 +182,43 @@ static sdb_status take_ops(sdb_txn *txn, const struct prepared_txn *p, struct bu
     return SDB_OK;
 }
 
-static sdb_status replay_chunks(sdb_txn *txn, sdb_keyspace *records, const struct prepared_txn *p)
+sdb_status sdb__prepared_each_op(sdb_db *db, const struct prepared_txn *p,
+                                 const struct snapshot *snapshot, stored_op_fn visit, void *context)
 {
-    sdb_db *db = txn->db;
+    sdb_keyspace *records = atomic_load(&db->prepared.keyspace);
     struct buffer chunk = {0}, stream = {0};
-    struct snapshot snapshot;
     struct record_key key;
     uint64_t checksum = 0;
     sdb_status status = p->is_damaged ? fail_damaged(p) : SDB_OK;
 
-    sdb__snapshot_open(db, &snapshot);
     for (uint64_t i = 0; status == SDB_OK && i < p->chunks; i++) {
-        status = sdb__read_entry(records, bytes_of(make_key(&key, p, KEY_CHUNK, i)), &snapshot, 0,
+        status = sdb__read_entry(records, bytes_of(make_key(&key, p, KEY_CHUNK, i)), snapshot, 0,
                                  &chunk, NULL);
         if (status == SDB_NOTFOUND || (status == SDB_OK && !chunk.size)) status = fail_damaged(p);
         if (status != SDB_OK) break;
         checksum = sdb__digest(chunk.data, chunk.size, checksum);
         status = sdb__buffer_append(db->allocator, &stream, chunk.data, chunk.size);
-        if (status == SDB_OK) status = take_ops(txn, p, &stream);
+        if (status == SDB_OK) status = take_ops(p, &stream, visit, context);
     }
-    sdb__snapshot_close(db, &snapshot);
     if (status == SDB_OK && (stream.size || checksum != p->checksum)) status = fail_damaged(p);
     sdb__buffer_done(db->allocator, &chunk);
     sdb__buffer_done(db->allocator, &stream);
+    return status;
+}
+
+static sdb_status replay_op(void *txn, sdb_keyspace *keyspace, const struct kv_op *op)
+{
+    return sdb__host_add_op(txn, keyspace, op);
+}
+
+static sdb_status replay_chunks(sdb_txn *txn, const struct prepared_txn *p)
+{
+    struct snapshot snapshot;
+
+    sdb__snapshot_open(txn->db, &snapshot);
+    const sdb_status status = sdb__prepared_each_op(txn->db, p, &snapshot, replay_op, txn);
+
+    sdb__snapshot_close(txn->db, &snapshot);
     return status;
 }
 
@@ -260,7 +276,7 @@ static sdb_status begin_finish(sdb_txn *txn, const struct phase_request *request
     (void)pthread_mutex_unlock(&txn->db->commit_lock);
     TRY(status);
     records = atomic_load(&txn->db->prepared.keyspace);
-    if (request->phase == PHASE_COMMIT) status = replay_chunks(txn, records, p);
+    if (request->phase == PHASE_COMMIT) status = replay_chunks(txn, p);
     if (status == SDB_OK) status = delete_records(txn, records, p);
     if (status == SDB_OK && !p->participant) status = schedule_maintenance(txn, p);
     if (status != SDB_OK) stop_phase(txn, false);

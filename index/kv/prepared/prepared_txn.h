@@ -25,6 +25,7 @@ struct prepared_txn {
     sdb_prepared_info info;
     struct buffer header;
     uint64_t chunks, checksum; /* of its operations */
+    uint64_t key_count;        /* that they change; 0: unknown */
     uint64_t schema_version;
     bool has_fence, is_damaged;
     unsigned participant;      /* these two: as in struct phase_request */
@@ -80,6 +81,13 @@ void sdb__prepared_remove(sdb_db *db, struct prepared_txn *p);
 /* The one that holds locks under this id, and the one whose phase has this write set; or NULL. */
 struct prepared_txn *sdb__prepared_find(const sdb_db *db, struct bytes id);
 struct prepared_txn *sdb__prepared_running(const sdb_db *db, const struct write_set *writes);
+
+/* ---- prepared_phase.c, for the owner ---- */
+typedef sdb_status (*stored_op_fn)(void *context, sdb_keyspace *keyspace, const struct kv_op *op);
+/* Visits the stored operations. SDB_CORRUPT: the records are damaged, or not in the snapshot. */
+SDB_MUST_USE sdb_status sdb__prepared_each_op(sdb_db *db, const struct prepared_txn *p,
+                                              const struct snapshot *snapshot, stored_op_fn visit,
+                                              void *context);
 
 /* ---- prepared_phase.c, for any handle ---- */
 /* Prepares and ends `txn`, whose hooks have run. On success the caller sends their final event. */

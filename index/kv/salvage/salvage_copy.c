@@ -13,6 +13,7 @@
 #include "index/kv/core/log_archive.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/dict.h"
+#include "index/kv/core/schema_keyspace.h"
 #include "index/kv/extras/unlogged_copy.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/recovery/db_history.h"
@@ -44,7 +45,7 @@ static enum salvage_content content_of(const char *keyspace)
 {
     const char *mark = strrchr(keyspace, '+');
 
-    if (strcmp(keyspace, "sql/schema") == 0) return SALVAGE_SCHEMA;
+    if (strcmp(keyspace, SCHEMA_KEYSPACE) == 0) return SALVAGE_SCHEMA;
     return strncmp(keyspace, "sql/", 4) == 0 && mark && strcmp(mark, "+chunks") == 0
                ? SALVAGE_CHUNKS : SALVAGE_OPAQUE;
 }

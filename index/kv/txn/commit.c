@@ -354,11 +354,12 @@ static inline void add_set(struct commit_body *body, struct write_set *w)
 static sdb_status claim_merged_extents(struct pipeline *p)
 {
     sdb_db *db = p->commit->db;
-    struct room_claim claim = {ROOM_DELETE, .log_bytes = p->commit->options->writes->bytes};
+    const struct write_set *writes = p->commit->options->writes;
+    struct room_claim claim = {ROOM_DELETE, .log_bytes = writes->bytes, .writes = writes};
     uint64_t bytes = 0;
 
     for (size_t i = 0; i < p->merged_extents.count; i++) bytes += p->merged_extents.extents[i].size;
-    if (!bytes || p->commit->kind->is_decided || disk_room_spend(db, bytes) ||
+    if (!bytes || commit_is_decided(p->commit) || disk_room_spend(db, bytes) ||
         sdb__disk_room_measure(db, &claim))
         return SDB_OK;
     return sdb__disk_room_refuse(db, &claim);

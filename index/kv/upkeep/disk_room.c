@@ -11,6 +11,9 @@
 #include "engine/pager/disk_use.h"
 #include "index/kv/core/background_error.h"
 #include "index/kv/core/no_log.h"
+#include "index/kv/core/prepared_room.h"
+#include "index/kv/core/sharing.h"
+#include "index/kv/core/two_phase.h"
 #include "index/kv/lsm/lsm_room.h"
 #include "index/kv/upkeep/disk_reserve.h"
 #include "index/kv/upkeep/log_budget.h"
@@ -62,7 +65,7 @@ static uint64_t log_growth(struct wal *wal, uint64_t bytes)
     return wal ? sdb__wal_growth_bytes(wal, bytes) : UINT64_C(2) * WAL_SEGMENT_LEAST;
 }
 
-bool sdb__disk_room_measure(sdb_db *db, struct room_claim *claim)
+static bool measure(sdb_db *db, struct room_claim *claim, struct promised_room promised)
 {
     struct disk_room *room = &db->room;
     struct wal *wal = atomic_load(&db->wal);
@@ -79,22 +82,24 @@ bool sdb__disk_room_measure(sdb_db *db, struct room_claim *claim)
         return !room->is_exhausted || claim->level < ROOM_ADD;
     }
     const uint64_t content = sdb__pager_content_bytes(db->pager);
-    const uint64_t log = log_growth(wal, claim->log_bytes);
+    const uint64_t log = log_growth(wal, claim->log_bytes + promised.log_bytes);
     const uint64_t compaction = sdb__lsm_room_to_compact(db);
     const uint64_t unwritten = MUTANT(dirty_pages_need_no_room) ? 0 : use.unwritten_bytes;
-    const uint64_t owed = unwritten + use.map_bytes + claim->page_bytes + log;
+    const uint64_t pages = excess(claim->page_bytes, use.frees_replaced ? claim->spill_bytes : 0);
+    const uint64_t owed = unwritten + use.map_bytes + pages + promised.page_bytes + log;
     const uint64_t whole = reserve_bytes(db, &use, content, ROOM_ADD);
 
     claim->free_bytes = disk_free + use.gap_bytes;
     room->free_bytes = excess(claim->free_bytes + held, unwritten) + 1;
     room->total_bytes = room->free_bytes + content;
-    const uint64_t returned = use.frees_replaced ? claim->replaced_bytes : 0;
+    const uint64_t returned = use.frees_replaced ? lesser(claim->replaced_bytes, pages) : 0;
     const enum room_level lender = claim->level < ROOM_REWRITE ? claim->level : ROOM_REWRITE;
     const uint64_t during = owed + excess(reserve_bytes(db, &use, content, lender), held);
     const uint64_t after = owed - returned + (claim->level >= ROOM_DELETE ? compaction : 0) +
                            excess(reserve_bytes(db, &use, content, claim->level), held);
 
     assert(claim->replaced_bytes <= claim->page_bytes);
+    claim->owed_bytes = owed;
     claim->needed_bytes = during > after ? during : after;
     claim->uses_reserve = owed + excess(whole, held) + compaction > claim->free_bytes;
     const uint64_t spare = excess(claim->free_bytes, owed + excess(2 * (whole + compaction), held));
@@ -107,13 +112,21 @@ bool sdb__disk_room_measure(sdb_db *db, struct room_claim *claim)
     return false;
 }
 
+bool sdb__disk_room_measure(sdb_db *db, struct room_claim *claim)
+{
+    if (!db->prepared.is_active) return measure(db, claim, (struct promised_room){0});
+    if (!claim->counts_promised && measure(db, claim, sdb__prepared_room_bound(db, claim)) &&
+        !disk_is_short(db))
+        return true;
+    return measure(db, claim, sdb__prepared_room_count(db, claim));
+}
+
 sdb_status sdb__disk_room_refuse(sdb_db *db, const struct room_claim *claim)
 {
     static const char *const advice[] = {
         [ROOM_DROP] = "free some space on that disk",
         [ROOM_REWRITE] = "delete data or named snapshots, or free some space on that disk",
-        [ROOM_DELETE] = "delete in smaller batches, empty or drop a whole table or index, or free "
-                        "some space on that disk",
+        [ROOM_DELETE] = "delete in smaller batches, drop an index, or free some space on that disk",
         [ROOM_MIXED] = "delete data in small batches, or free some space on that disk",
         [ROOM_ADD] = "delete data, or free some space on that disk"};
 
@@ -154,6 +167,56 @@ sdb_status sdb__disk_room_require(sdb_db *db, enum room_level level, uint64_t pa
         (void)pthread_mutex_unlock(&db->commit_lock);
         if (fits) return SDB_OK;
         TRY(sdb__disk_room_recover(db, &claim, attempt));
+    }
+}
+
+static bool share_disk(const sdb_db *a, const sdb_db *b)
+{
+    return a->device == b->device && (a->device || a->io == b->io);
+}
+
+static sdb_status measure_alone(sdb_db *db, struct room_claim *claim, bool makes_checkpoint)
+{
+    if (!sdb__share_hold(db)) return SDB_OK;
+    const sdb_status status = makes_checkpoint ? sdb__db_checkpoint(db, false) : SDB_OK;
+
+    (void)pthread_mutex_lock(&db->commit_lock);
+    (void)sdb__disk_room_measure(db, claim);
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    sdb__share_release(db);
+    return status;
+}
+
+/* Returns the first database whose claim does not fit beside the others, or `count`. */
+static unsigned find_crowded(sdb_db *const *dbs, struct room_claim *claims, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        if (!claims[i].owed_bytes) continue; /* not measured, or without a limit */
+        for (unsigned j = 0; j < count; j++)
+            if (j != i && share_disk(dbs[i], dbs[j]))
+                claims[i].needed_bytes += claims[j].owed_bytes;
+        if (claims[i].needed_bytes > claims[i].free_bytes) return i;
+    }
+    return count;
+}
+
+sdb_status sdb__disk_room_require_together(sdb_db *const *dbs, unsigned count)
+{
+    enum { BY_BOUND, BY_COUNT, AFTER_CHECKPOINT };
+    struct room_claim claims[PARTICIPANTS_MAX];
+
+    assert(count <= PARTICIPANTS_MAX);
+    for (unsigned attempt = BY_BOUND;; attempt++) {
+        for (unsigned i = 0; i < count; i++) {
+            claims[i] = (struct room_claim){ROOM_DROP, .counts_promised = attempt > BY_BOUND};
+            TRY(measure_alone(dbs[i], &claims[i], attempt == AFTER_CHECKPOINT));
+        }
+        const unsigned crowded = find_crowded(dbs, claims, count);
+
+        if (crowded == count) return SDB_OK;
+        claims[crowded].level = ROOM_MIXED; /* for the advice */
+        if (attempt == AFTER_CHECKPOINT)
+            return sdb__disk_room_refuse(dbs[crowded], &claims[crowded]);
     }
 }
 

@@ -7,6 +7,7 @@
 #ifndef SDB_INDEX_KV_PLACED_H
 #define SDB_INDEX_KV_PLACED_H
 
+#include "engine/base/status.h"
 #include "index/kv/writeset/ops.h"
 
 struct placed {
@@ -31,5 +32,13 @@ void sdb__placed_sort(struct placed *placed, size_t count);
 
 /* True when both are operations on the same key. */
 bool sdb__placed_same_key(const struct placed *a, const struct placed *b);
+
+struct write_set;
+
+/*
+ * Rewrites a settled set in the order of its keys, which takes its size in memory again. Recovery
+ * then sees that order too. SDB_END: it is unchanged, because it is in order or its order matters.
+ */
+SDB_MUST_USE sdb_status sdb__writes_reorder(struct write_set *w);
 
 #endif

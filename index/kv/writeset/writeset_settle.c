@@ -11,8 +11,8 @@
  * way, and a change stream then reports its unread writes one by one, as programs may expect. A
  * batch keeps all its operations, unless it has spilled.
  *
- * Invariants: I1 the operations that stay keep their order. I2 settling again changes nothing, even
- *   if a commit has marked the merges as superseded since.
+ * Invariants: I1 settling keeps the order of the operations that stay. I2 settling again changes
+ *   nothing, even if a commit has marked the merges as superseded since.
  * Costs: none for distinct keys that were indexed or came in order; otherwise a pass over the set.
  */
 #include <assert.h>
@@ -117,6 +117,51 @@ struct placed *sdb__writes_sort(const struct write_set *w, size_t *out_count)
     if (list_sorted(w, placed, out_count)) return placed;
     sdb__mem_free(w->allocator, placed);
     return NULL;
+}
+
+/* The old chunks stay, as empty ones, because the index may still lead to them. */
+static sdb_status copy_in_order(struct write_set *w, const struct placed *placed)
+{
+    struct write_chunk *copy = sdb__mem_alloc(w->allocator, sizeof *copy + (size_t)w->bytes);
+
+    if (!copy) return SDB_NOMEM;
+    *copy = (struct write_chunk){.capacity = (size_t)w->bytes};
+    for (size_t i = 0; i < w->count; i++) {
+        assert(placed[i].size <= copy->capacity - copy->used);
+        memcpy(copy->data + copy->used, placed[i].at, placed[i].size);
+        copy->used += placed[i].size;
+    }
+    assert(copy->used == w->bytes);
+    for (struct write_chunk *chunk = w->first; chunk; chunk = chunk->next) chunk->used = 0;
+    w->last->next = copy;
+    w->last = copy;
+    w->chunks++;
+    w->chunk_bytes += copy->capacity;
+    w->late_count = 0;
+    w->epoch++;
+    return SDB_OK;
+}
+
+sdb_status sdb__writes_reorder(struct write_set *w)
+{
+    size_t count = 0;
+
+    if (!w->count || w->spill || w->large || w->range_ops ||
+        sdb__writes_order(w) != WRITES_UNORDERED)
+        return SDB_END;
+    struct placed *placed = sdb__writes_sort(w, &count);
+
+    if (!placed) return SDB_END;
+    size_t rising = 1;
+
+    while (rising < count && (uintptr_t)placed[rising - 1].at + placed[rising - 1].size ==
+                                 (uintptr_t)placed[rising].at)
+        rising++;
+    const sdb_status status =
+        count == w->count && rising < count ? copy_in_order(w, placed) : SDB_END;
+
+    sdb__mem_free(w->allocator, placed);
+    return status;
 }
 
 /* Marks each operation that has a later one on its key. */
