@@ -174,9 +174,10 @@ static sdb_status find_change(struct series_writer *w, const struct buffered_ser
         struct buffered_row *row = &b->rows[b->indexed_count];
         const uint64_t key[] = {(uintptr_t)row->series, (uint64_t)row->time};
         void *previous = NULL;
+        /* NOLINTNEXTLINE(performance-no-int-to-ptr): the rows move, so the table holds numbers */
+        void *number = (void *)(uintptr_t)(b->indexed_count + 1);
 
-        TRY(sdb_table_put(b->row_index, (sdb_slice){key, sizeof key},
-                          (void *)(uintptr_t)(b->indexed_count + 1), &previous));
+        TRY(sdb_table_put(b->row_index, (sdb_slice){key, sizeof key}, number, &previous));
         row->previous = (uint32_t)(uintptr_t)previous;
     }
     *out_change = (uintptr_t)sdb_table_get(b->row_index, (sdb_slice){wanted, sizeof wanted});

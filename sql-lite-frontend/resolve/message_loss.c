@@ -186,14 +186,13 @@ static void check_core(struct parse *p, struct select *core, const struct source
 
 static bool has_row_per_message(const struct select *select)
 {
-    const struct source *source = select->from.first;
+    const struct source *source = select ? select->from.first : NULL;
 
-    if (select->before || select->order.count || select->aggregates || select->group.count ||
-        select->windowed || select->from.count != 1)
+    if (!source || select->before || select->order.count || select->aggregates ||
+        select->group.count || select->windowed || select->from.count != 1)
         return false;
     if (source->function) return taking_function(source) != NULL;
-    select = source->with ? source->with->select : source->select;
-    return select && has_row_per_message(select);
+    return has_row_per_message(source->with ? source->with->select : source->select);
 }
 
 /* Such a statement cannot give messages back, so its rows must not be their only copy. */

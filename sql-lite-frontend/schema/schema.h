@@ -25,11 +25,11 @@
 #include <sdb/kv.h>
 
 #include "index/kv/core/keyspace_hold.h"
+#include "index/kv/core/schema_keyspace.h"
 #include "sql-lite-frontend/parse/parse.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/strict.h"
 
-#define SCHEMA_KEYSPACE "sql/schema"
 /* The numbers that PRAGMA user_version, application_id and inline_values store. */
 #define SQL_SETTINGS "sql/settings"
 /* An access method's extra keyspace is named like its first one, plus this and a number. */

@@ -25,8 +25,8 @@ is "$((($(od -An -tu1 -j14 -N1 t.sdb) | $(od -An -tu1 -j4110 -N1 t.sdb)) & 2))" 
 run "$sdb" copy.sdb "DELETE FROM t WHERE x = 1; SELECT * FROM z INDEXED BY z_s, a"
 is "$out" "a|6|7" "a dump creates views and their indexes in the order of their dependencies"
 "$sdb" t.sdb '.dump --sqlite' 2>dump.log >dump.sql
-is "$(grep -c z_s dump.sql):$(grep -c '^CREATE VIEW z ' dump.sql)" 0:1 \
-    "a dump for SQLite has an ordinary view, without the index"
+is "$(grep -c z_s dump.sql):$(grep -c '^CREATE TABLE "*z"*(' dump.sql)" 0:1 \
+    "a dump for SQLite has a table, without the index"
 
 cat t.sdb >standard.sdb
 run "$sdb" standard.sdb "DROP VIEW a; DROP VIEW y; ALTER DATABASE SET DIALECT standard" \

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "sql-lite-frontend/schema/file_access.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
 #include "tools/common/lifetime.h"
@@ -197,6 +198,7 @@ static int run_all(struct job *job, sdb_db *db)
     if (status != SDB_OK) return tool_fail_status(job->tool, status);
     sdb_sql_on_progress(job->sql, tool_poll_interrupt, NULL);
     sdb_sql_on_warning(job->sql, tool_warn, NULL);
+    sdb__file_access_reset(job->sql, false); /* the command opens the file read-only by itself */
     EACH_TOOL_WITH(feature, connect) /* for the notices of LOAD CSV */
         if (status == SDB_OK) status = (*feature)->connect(job->sql);
     if (status != SDB_OK) done = tool_fail_status(job->tool, status);
