@@ -15,6 +15,7 @@
 #include "services/protocols/hrana/hrana_encode.h"
 #include "services/protocols/hrana/hrana_session.h"
 #include "sql-lite-frontend/parse/token.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 #define RESULT_SAVEPOINT "sdb_hrana_result"
 
@@ -193,6 +194,16 @@ static sdb_status bind_arguments(struct hrana_session *session, const struct hra
     return SDB_OK;
 }
 
+/* A transaction that has read nothing moves to the newest commit, and so to its schema. */
+static sdb_status see_newest_schema(sdb_sql *sql, const sdb_db *db)
+{
+    const unsigned unread = sdb__locking_unread(sql);
+
+    TRY(sdb_sql_admit(sql, db, SDB_USE_READ));
+    sdb__locking_keep_unread(sql, unread);
+    return SDB_OK;
+}
+
 static sdb_status prepare_step(struct hrana_session *session, const struct hrana_step *step,
                                sdb_slice sql)
 {
@@ -200,10 +211,10 @@ static sdb_status prepare_step(struct hrana_session *session, const struct hrana
     const sdb_server *server = session->service->server;
     struct arena arena = {.allocator = server->allocator};
     sdb_status status;
+    const bool only_reads = !session->is_writing && hrana_in_transaction(session);
 
-    /* A transaction that has read nothing moves to the newest commit, and so to its schema. */
-    if (!session->is_writing && hrana_in_transaction(session) && statement->verb != HRANA_ROLLBACK)
-        TRY(sdb_sql_admit(session->connection->sql, server->db, SDB_USE_READ));
+    if (only_reads && statement->verb != HRANA_ROLLBACK)
+        TRY(see_newest_schema(session->connection->sql, server->db));
     TRY(sdb_stmt_prepare(session->connection->sql, sql.data, sql.size, &statement->stmt,
                          &statement->size));
     if (!statement->stmt)
@@ -214,9 +225,12 @@ static sdb_status prepare_step(struct hrana_session *session, const struct hrana
                          FAIL(SDB_INVALID, "the SQL has more than one statement; use a batch or a "
                                            "sequence (executeMultiple)"));
     statement->rows = 0;
-    statement->writes =
-        statement->must_lock || sdb_stmt_use(statement->stmt, server->db) == SDB_USE_WRITE;
+    const sdb_use use = sdb_stmt_use(statement->stmt, server->db);
+
+    statement->writes = statement->must_lock || use == SDB_USE_WRITE;
     if (request_type_of(session) == HRANA_DESCRIBE) return SDB_OK;
+    if (only_reads && use == SDB_USE_READ && !statement->writes)
+        TRY(sdb_sql_admit(session->connection->sql, server->db, use));
     status = bind_arguments(session, step, &arena);
     sdb__arena_done(&arena);
     return status == SDB_INVALID ? with_code(session, "ARGS_INVALID", status) : status;
