@@ -20,7 +20,7 @@ sdb_status sdb__series_truncate(const struct series_view *view)
     const sdb_slice lower = {first, 1};
 
     TRY(sdb_del_range(view->txn, view->model->keyspace, &(sdb_range){.lower = &lower}));
-    return sdb__series_note_flush(view, 0);
+    return sdb__series_note_flush(view, 0, NULL);
 }
 
 sdb_status sdb__series_drop_metric(struct series_view *view, unsigned metric)
@@ -85,7 +85,7 @@ static sdb_status request_all(const struct series_view *view)
     sdb__series_reader_done(&reader);
     sdb__series_list_done(list);
     sdb__mem_free(view->model->allocator, list);
-    return status == SDB_END ? sdb__series_note_flush(view, SERIES_DUE_WEIGHT) : status;
+    return status == SDB_END ? sdb__series_note_flush(view, SERIES_DUE_WEIGHT, NULL) : status;
 }
 
 static sdb_status validate_rollup(const struct series_config *config, int64_t width,

@@ -145,9 +145,13 @@ static sdb_status find_stored(struct series_writer *w, struct buffered_series *s
     size_t after;
 
     if (!s->stored) {
+        TRY(sdb__series_ends_check(&w->ends, w->buffer.view));
+        const int64_t end = sdb__series_ends_get(&w->ends, (sdb_slice){s->key, s->key_size});
+
         s->stored = sdb__arena_alloc(&w->buffer.arena, sizeof *s->stored);
         if (!s->stored) return SDB_NOMEM;
         *s->stored = empty;
+        if (time > end) s->stored->near = (struct stored_range){end + 1, TIME_MAX, NULL};
     }
     if (!covers(&s->stored->near, time) && !covers(&s->stored->oldest, time))
         TRY(load_missed(w, s, time));
@@ -159,6 +163,13 @@ static sdb_status find_stored(struct series_writer *w, struct buffered_series *s
         found->stored_row = after - 1;
     }
     return SDB_OK;
+}
+
+int64_t sdb__series_stored_end(const struct buffered_series *s)
+{
+    const struct stored_range *near = s->stored ? &s->stored->near : NULL;
+
+    return near && near->last == TIME_MAX && !near->rows ? near->first - 1 : TIME_MAX;
 }
 
 /* ---- buffered rows ------------------------------------------------------------------------ */

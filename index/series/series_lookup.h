@@ -25,6 +25,8 @@ const struct buffer *sdb__series_found_value(const struct series_writer *w,
                                              const struct series_found *found, unsigned metric,
                                              union series_cell *out_cell);
 
+/* Returns a time after which lookups have found no stored row of the series, or TIME_MAX. */
+int64_t sdb__series_stored_end(const struct buffered_series *s);
 /* Frees the stored rows that lookups have cached. */
 void sdb__series_forget_stored(const sdb_allocator *allocator, struct series_buffer *b);
 

@@ -66,7 +66,8 @@ static bool is_expiry_due(const struct series_view *view)
     return sdb__series_cutoff(view, view->config.levels) > view->progress.horizon;
 }
 
-sdb_status sdb__series_note_flush(const struct series_view *view, uint64_t weight)
+sdb_status sdb__series_note_flush(const struct series_view *view, uint64_t weight,
+                                  uint64_t *out_marker)
 {
     struct series_state *state = view->model->state;
     enum model_backlog backlog;
@@ -76,7 +77,10 @@ sdb_status sdb__series_note_flush(const struct series_view *view, uint64_t weigh
 
     if (!atomic_load(&state->knows_weight)) TRY(weigh_markers(view, &total));
     put_u32(value, weight < UINT32_MAX ? (uint32_t)weight : UINT32_MAX);
-    key_of_id(&k, PREFIX_MARKER, sdb__model_next_id(view->model));
+    const uint64_t marker = sdb__model_next_id(view->model);
+
+    if (out_marker) *out_marker = marker;
+    key_of_id(&k, PREFIX_MARKER, marker);
     TRY(sdb_put(view->txn, view->model->keyspace, key_slice(&k), (sdb_slice){value, sizeof value}));
     total = atomic_fetch_add(&state->weight, FLUSH_WEIGHT + weight) + FLUSH_WEIGHT + weight;
     backlog = backlog_of(total);

@@ -247,8 +247,12 @@ extern const struct model_type sdb__series_type;
 /* Compaction starts when the weights of all flushes reach this. */
 #define SERIES_DUE_WEIGHT TUNABLE("series_due_weight", 256 << 10, 1024)
 
-/* Records that the transaction has written `weight` bytes of pending chunks, after writing them. */
-SDB_MUST_USE sdb_status sdb__series_note_flush(const struct series_view *view, uint64_t weight);
+/*
+ * Records that the transaction has written `weight` bytes of pending chunks, after writing them.
+ * `out_marker` gets the id of that record, and may be NULL.
+ */
+SDB_MUST_USE sdb_status sdb__series_note_flush(const struct series_view *view, uint64_t weight,
+                                               uint64_t *out_marker);
 /* Makes a serializable transaction depend on the whole table. */
 void sdb__series_track(const struct series_view *view);
 /*

@@ -35,7 +35,14 @@ void sdb__series_writer_init(struct series_writer *w, const sdb_allocator *alloc
                              unsigned metric_count)
 {
     *w = (struct series_writer){.allocator = allocator, .metric_count = metric_count};
-    w->buffer.arena.allocator = w->saved.arena.allocator = allocator;
+    w->buffer.arena.allocator = w->saved.arena.allocator = w->ends.arena.allocator = allocator;
+}
+
+void sdb__series_writer_done(struct series_writer *w)
+{
+    sdb__series_writer_release(w);
+    sdb__series_writer_discard(w);
+    sdb__series_ends_clear(&w->ends);
 }
 
 void sdb__series_writer_discard(struct series_writer *w)
@@ -46,6 +53,7 @@ void sdb__series_writer_discard(struct series_writer *w)
         w->is_saved = true;
     }
     buffer_free(w->allocator, &w->buffer);
+    w->ends.is_checked = false;
 }
 
 void sdb__series_writer_mark(struct series_writer *w)
@@ -67,6 +75,7 @@ void sdb__series_writer_rollback(struct series_writer *w)
     if (w->is_saved) w->buffer = w->saved;
     w->saved = (struct series_buffer){.arena.allocator = w->allocator};
     w->buffer.count = w->mark;
+    w->ends.is_checked = false;
     if (w->buffer.indexed_count > w->mark) {
         sdb_table_free(w->buffer.row_index);
         w->buffer.row_index = NULL;
@@ -324,6 +333,8 @@ static sdb_status flush_series(struct series_writer *w, struct flush *f,
     if (s->is_claimed)
         TRY(sdb__series_lock_times(f->view.txn, w->model->keyspace, key, f->rows.times + expired,
                                    f->rows.count - expired));
+    if (w->ends.is_checked)
+        TRY(sdb__series_ends_raise(&w->ends, key, sdb__series_stored_end(s), s->last));
     return sdb__series_put_pending(&f->view, key, raw, &f->rows, expired, &f->weight);
 }
 
@@ -332,6 +343,7 @@ sdb_status sdb__series_flush(struct series_writer *w, sdb_txn *txn)
     const sdb_allocator *allocator = w->allocator;
     struct flush f = {.rows.allocator = allocator, .rollup.allocator = allocator};
     sdb_status status = SDB_OK;
+    uint64_t marker = 0;
 
     if (w->buffer.count == 0) {
         sdb__series_writer_discard(w);
@@ -340,12 +352,14 @@ sdb_status sdb__series_flush(struct series_writer *w, sdb_txn *txn)
     TRY(sdb__series_view(w->model, txn, &f.view));
     if (f.view.config.metric_count != w->metric_count)
         return sdb__series_corrupt("its settings do not match its columns");
+    if (w->ends.marker) TRY(sdb__series_ends_check(&w->ends, &f.view));
     f.order = sdb__mem_alloc(allocator, w->buffer.count * sizeof *f.order);
     if (!f.order) return SDB_NOMEM;
     group_by_series(&w->buffer, f.order);
     for (const struct buffered_series *s = w->buffer.series; s && status == SDB_OK; s = s->next)
         if (s->count) status = flush_series(w, &f, s);
-    if (status == SDB_OK) status = sdb__series_note_flush(&f.view, f.weight);
+    if (status == SDB_OK) status = sdb__series_note_flush(&f.view, f.weight, &marker);
+    if (status == SDB_OK && w->ends.is_checked) sdb__series_ends_note_flush(&w->ends, txn, marker);
     sdb__mem_free(allocator, f.order);
     sdb__series_rows_done(&f.rows);
     sdb__series_rows_done(&f.rollup);

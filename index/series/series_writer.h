@@ -11,6 +11,7 @@
 
 #include <sdb/table.h>
 
+#include "index/series/series_ends.h"
 #include "index/series/series_store.h"
 
 struct buffered_series {
@@ -58,11 +59,13 @@ struct series_writer {
     struct series_buffer saved;
     size_t mark;
     bool is_marked, is_saved;
+    struct series_ends ends;
 };
 
 void sdb__series_writer_init(struct series_writer *w, const sdb_allocator *allocator,
                              unsigned metric_count);
-/* Drops all changes and frees the memory. The writer stays usable. */
+void sdb__series_writer_done(struct series_writer *w);
+/* Drops all changes and frees their memory. The writer stays usable. */
 void sdb__series_writer_discard(struct series_writer *w);
 
 /* The table's settings, which stay valid until the next flush. */

@@ -16,6 +16,7 @@
 #include "index/series/series_aliases.h"
 #include "sql-lite-frontend/models/series/series_append.h"
 #include "sql-lite-frontend/models/series/series_line_batch.h"
+#include "sql-lite-frontend/models/series/series_line_expiry.h"
 #include "sql-lite-frontend/models/series/series_table.h"
 
 enum { BATCH_ROWS = 1024, BATCH_ROWS_MIN = 4, SHOWN_MAX = 100 };
@@ -90,17 +91,48 @@ static void write_column(struct measurement *m, struct sql_text *text, const str
     sdb__text_add(text, kinds[item->kind].sql);
 }
 
+static sdb_status bad_item(struct measurement *m, const struct line_item *item, const char *problem)
+{
+    m->import->is_line_bad = true;
+    return FAIL(SDB_INVALID, "%.100s.%.*s is %s %s", m->name, shown(item->name),
+                (const char *)item->name.data, kinds[item->kind].what, problem);
+}
+
+/* Whether it gets no column of its own. */
+static bool is_skipped(const struct measurement *m, const struct line_item *item)
+{
+    return item->kind == LINE_STRING && m->import->options.flags & SDB_SERIES_SKIP_STRINGS;
+}
+
+static bool is_same_name(sdb_slice a, sdb_slice b)
+{
+    return a.size == b.size && ascii_ncasecmp(a.data, b.data, a.size) == 0;
+}
+
+/* Checks the name of a new table's column. More items than a table has columns fail anyway. */
+static sdb_status check_new_name(struct measurement *m, const struct line *line, size_t item)
+{
+    const struct line_item *it = &line->items[item];
+
+    if (is_same_name(it->name, (sdb_slice){"time", strlen("time")}))
+        return bad_item(m, it, "with the name of the time column");
+    for (size_t i = 0; i < item && i < SERIES_TAGS_MAX + SERIES_METRICS_MAX; i++)
+        if (is_same_name(line->items[i].name, it->name) && !is_skipped(m, &line->items[i]))
+            return bad_item(m, it, "whose name is already in the line");
+    return SDB_OK;
+}
+
 static sdb_status create_table(struct measurement *m, const struct line *line)
 {
     struct sql_text text = {.allocator = m->import->allocator};
 
+    for (size_t i = 0; i < line->count; i++)
+        if (!is_skipped(m, &line->items[i])) TRY(check_new_name(m, line, i));
     sdb__text_add(&text, "CREATE TABLE ");
     sdb__text_word(&text, m->name);
     sdb__text_add(&text, "(time TIMESTAMP");
     for (size_t i = 0; i < line->count; i++) {
-        if (line->items[i].kind == LINE_STRING &&
-            m->import->options.flags & SDB_SERIES_SKIP_STRINGS)
-            continue;
+        if (is_skipped(m, &line->items[i])) continue;
         sdb__text_add(&text, ", ");
         write_column(m, &text, &line->items[i]);
     }
@@ -291,13 +323,6 @@ static bool fits(const struct line_item *item, uint8_t type)
            item->real <= (double)exact && (double)(int64_t)item->real == item->real;
 }
 
-static sdb_status bad_item(struct measurement *m, const struct line_item *item, const char *problem)
-{
-    m->import->is_line_bad = true;
-    return FAIL(SDB_INVALID, "%.100s.%.*s is %s %s", m->name, shown(item->name),
-                (const char *)item->name.data, kinds[item->kind].what, problem);
-}
-
 static size_t value_size(const struct batch_column *c)
 {
     return c->type == STRICT_TEXT ? sizeof(sdb_slice) : sizeof(union series_cell);
@@ -336,7 +361,7 @@ static sdb_status place_item(struct measurement *m, const struct line_item *item
     struct batch_column *column;
 
     *place = find_column(m, item->name, *place);
-    if (*place < 0 && item->kind == LINE_STRING && flags & SDB_SERIES_SKIP_STRINGS) return SDB_OK;
+    if (*place < 0 && is_skipped(m, item)) return SDB_OK;
     if (*place < 0 && flags & SDB_SERIES_FIXED_SCHEMA) return bad_item(m, item, "with no column");
     if (*place < 0) {
         TRY(add_column(m, item));
@@ -560,14 +585,7 @@ sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, 
     sdb_series_result *result = &m->import->result;
     size_t key_size = 1, string_bytes = 0;
 
-    if (time < m->oldest_kept) {
-        if (!m->import->is_influx) {
-            m->import->is_line_bad = true;
-            return sdb__series_fail_expired(SDB_INVALID, m->name, time, m->oldest_kept);
-        }
-        result->skipped_lines++;
-        return SDB_OK;
-    }
+    if (time < m->oldest_kept) return sdb__measurement_refuse_expired(m, time);
     TRY(sdb__mem_reserve(m->import->allocator, &m->places, &m->place_capacity, line->count,
                          sizeof *m->places));
     while (m->place_count < line->count) m->places[m->place_count++] = -1;
@@ -582,6 +600,8 @@ sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, 
             string_bytes += line->items[i].text.size > SERIES_STRING_MAX
                                 ? SERIES_ROW_STRINGS_MAX + 1 : line->items[i].text.size;
     }
+    if (time < m->cutoff && sdb__measurement_has_only_strings(m, line))
+        return sdb__measurement_refuse_expired(m, time);
     m->import->is_line_bad = key_size > SERIES_KEY_MAX || string_bytes > SERIES_ROW_STRINGS_MAX;
     if (string_bytes > SERIES_ROW_STRINGS_MAX) return FAIL(SDB_LIMIT, SERIES_STRINGS_TOO_LONG);
     if (m->import->is_line_bad)

@@ -266,7 +266,7 @@ static sdb_status change_bucket(const struct series_view *view, const struct ser
         status = sdb__series_put_pending(view, series, level, &rows, 0, &weight);
     }
     sdb__series_rows_done(&rows);
-    return status == SDB_OK ? sdb__series_note_flush(view, weight) : status;
+    return status == SDB_OK ? sdb__series_note_flush(view, weight, NULL) : status;
 }
 
 static sdb_status rollup_write(struct instance *instance, struct method_change *change)

@@ -61,8 +61,7 @@ sdb_status sdb__series_table_new(struct instance *instance, const struct table *
 
 void sdb__series_table_free(struct series_table *t)
 {
-    sdb__series_writer_release(&t->writer);
-    sdb__series_writer_discard(&t->writer);
+    sdb__series_writer_done(&t->writer);
     sdb__arena_done(&t->arena);
     sdb__mem_free(t->instance->allocator, t);
 }

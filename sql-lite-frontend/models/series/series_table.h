@@ -118,6 +118,9 @@ sdb_status sdb__series_append_vectors(struct instance *instance, const struct ve
 /* Returns `status`, with a message about a row before sdb__series_oldest_kept(). */
 sdb_status sdb__series_fail_expired(sdb_status status, const char *table, int64_t time,
                                     int64_t oldest_kept);
+/* The same for a row before the table's own cutoff that has strings and no numbers. */
+sdb_status sdb__series_fail_expired_strings(sdb_status status, const char *table, int64_t time,
+                                            int64_t cutoff);
 
 /* ---- tags (series_tags.c) ----------------------------------------------------------------- */
 

@@ -83,17 +83,46 @@ sdb_status sdb__series_fail_expired(sdb_status status, const char *table, int64_
                 (int)sdb__time_format(oldest_kept, oldest), oldest);
 }
 
-/* SDB_CONSTRAINT: no level keeps the time of the row. */
-static sdb_status refuse_expired(struct series_table *t, const struct stored_row *row)
+sdb_status sdb__series_fail_expired_strings(sdb_status status, const char *table, int64_t time,
+                                            int64_t cutoff)
+{
+    char text[TIME_TEXT_MAX], oldest[TIME_TEXT_MAX];
+
+    return FAIL(status, "the row at %.*s has expired and has only strings, which no rollup of "
+                "%.100s keeps; check the time, or leave out such rows before %.*s",
+                (int)sdb__time_format(time, text), text, table,
+                (int)sdb__time_format(cutoff, oldest), oldest);
+}
+
+static bool has_only_strings(const struct series_table *t, const struct value *values)
+{
+    bool has_string = false;
+
+    for (unsigned i = 0; i < t->column_count; i++) {
+        if (!role_is_metric(t->columns[i].role)) continue;
+        if (value_is_number(&values[i])) return false;
+        has_string |= value_is_bytes(&values[i]);
+    }
+    return has_string;
+}
+
+/* SDB_CONSTRAINT: no level keeps the time of the row, or any of its values. */
+static sdb_status refuse_expired(struct series_table *t, const struct stored_row *row,
+                                 const struct value *values)
 {
     const struct series_buffer *buffer = &t->writer.buffer;
+    const char *name = t->instance->name;
     const struct series_view *view;
 
     if (!t->config.levels[0].retention || !time_is_valid(row->time)) return SDB_OK;
     TRY(sdb__series_writer_view(&t->writer, t->instance->txn, &view));
-    if (row->time >= buffer->oldest_kept) return SDB_OK;
-    return sdb__series_fail_expired(SDB_CONSTRAINT, t->instance->name, row->time,
-                                    buffer->oldest_kept);
+    if (row->time < buffer->oldest_kept)
+        return sdb__series_fail_expired(SDB_CONSTRAINT, name, row->time, buffer->oldest_kept);
+    if (!has_only_strings(t, values)) return SDB_OK;
+    const int64_t cutoff = sdb__series_cutoff(view, view->config.levels);
+
+    return row->time < cutoff
+               ? sdb__series_fail_expired_strings(SDB_CONSTRAINT, name, row->time, cutoff) : SDB_OK;
 }
 
 /* A row of a dump may have expired since it was dumped. The rollups that follow it need it. */
@@ -195,7 +224,7 @@ static sdb_status insert_row(struct series_table *t, const struct value *values,
     struct stored_row row;
 
     TRY(locate(t, values, &row));
-    const sdb_status age = refuse_expired(t, &row);
+    const sdb_status age = refuse_expired(t, &row, values);
     const bool restores = age == SDB_CONSTRAINT && admit_expired_from_dump(t);
 
     if (!restores) TRY(age);
@@ -222,7 +251,7 @@ static sdb_status change_row(struct series_table *t, const struct method_change 
         moves = row.time != old.time || compare_bytes(row.series.data, row.series.size,
                                                       old.series.data, old.series.size) != 0;
         if (moves) {
-            TRY(refuse_expired(t, &row));
+            TRY(refuse_expired(t, &row, change->values));
             if (change->conflict != CONFLICT_REPLACE) TRY(refuse_duplicate(t, &row));
             TRY(lock_row(t, &row));
         }

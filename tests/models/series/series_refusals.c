@@ -28,6 +28,40 @@ START_TEST(a_second_row_is_refused_wherever_the_first_is)
 }
 END_TEST
 
+/* A savepoint flushes, so each row goes into a pending chunk of its own. */
+static void append_days(int first, int last)
+{
+    for (int day = first; day <= last; day++)
+        ck_assert_str_eq(query(sql, "INSERT INTO probe(time) VALUES ('2024-01-%02d');"
+                                    "SAVEPOINT d; RELEASE d", day), "");
+}
+
+#define REFUSES_DAY(day) FAILS("INSERT INTO probe(time) VALUES ('2024-01-" day "')", DUPLICATE)
+
+START_TEST(the_known_end_of_a_series_hides_no_row)
+{
+    sdb_sql *other;
+
+    RUN(PROBE "; BEGIN");
+    append_days(1, 4);
+    RUN("COMMIT");
+    OK(sdb_sql_open(db, NULL, &other));
+    ck_assert_str_eq(query(other, "INSERT INTO probe(time) VALUES ('2024-01-09')"), "");
+    sdb_sql_close(other);
+    RUN("BEGIN");
+    REFUSES_DAY("09");
+    append_days(10, 13);
+    REFUSES_DAY("13");
+    RUN("REPLACE INTO probe(time) VALUES ('2024-01-20'); SAVEPOINT s");
+    REFUSES_DAY("20");
+    RUN(_i ? "DELETE FROM probe" : "DELETE FROM probe WHERE v IS NULL");
+    append_days(1, 4);
+    RUN("ROLLBACK TO s");
+    REFUSES_DAY("20");
+    ROWS_ARE("COMMIT; SELECT count(*) FROM probe", "10");
+}
+END_TEST
+
 START_TEST(a_row_that_nothing_keeps_is_refused)
 {
     const int64_t time = (START_MS - 40 * DAY_MS) * 1000000;
@@ -69,6 +103,30 @@ static sdb_status write_text(const char *lines)
 {
     return sdb_series_write_lines(sql, lines, SDB_SQL_WHOLE, NULL, NULL);
 }
+
+START_TEST(an_expired_row_with_only_strings_is_refused)
+{
+    RUN("CREATE TABLE m(time TIMESTAMP, site TEXT, s STRING, b BOOLEAN) "
+        "ENGINE = SERIES(retention = '1d'); CREATE VIRTUAL TABLE days USING series_rollup(m, '1d');"
+        "INSERT INTO m(time, s) VALUES ('2024-01-01', 'x')");
+    FAILS("INSERT INTO m(time, s) VALUES ('2023-12-01', 'x')", "only strings, which no rollup");
+    FAILS("UPDATE m SET time = '2023-12-01'", "such rows before 2023-12-31");
+    SAYS(write_text("m s=\"x\" 5"), SDB_INVALID, "line 1: the row at 1970");
+    OK(write_text("m site=\"a\" 5\nm s=\"x\",b=true 6"));
+    RUN("ALTER TABLE m ADD COLUMN v REAL; INSERT INTO m(time, s, v) VALUES ('2023-12-01', 'x', 2)");
+    ROWS_ARE("SELECT sum(row_count), sum(b_count), sum(v_sum) FROM days", "4|1|2.0");
+}
+END_TEST
+
+START_TEST(a_first_line_may_not_repeat_a_name)
+{
+    SAYS(write_text("m,h=a v=1,v=2 1"), SDB_INVALID,
+         "line 1: m.v is a float whose name is already in the line");
+    SAYS(write_text("m,h=a H=1i 1"), SDB_INVALID, "m.H is an integer whose name is already");
+    SAYS(write_text("m time=1 1"), SDB_INVALID, "m.time is a float with the name of the time");
+    ROWS_ARE("SELECT count(*) FROM sqlite_schema", "0");
+}
+END_TEST
 
 START_TEST(lines_may_add_values_to_a_row_but_replace_none)
 {
@@ -150,8 +208,11 @@ void add_refusal_tests(Suite *suite)
     TCase *cases = series_case(suite, "refusals");
 
     tcase_add_loop_test(cases, a_second_row_is_refused_wherever_the_first_is, 0, 4);
+    tcase_add_loop_test(cases, the_known_end_of_a_series_hides_no_row, 0, 2);
     tcase_add_test(cases, a_row_that_nothing_keeps_is_refused);
     tcase_add_test(cases, rows_that_expire_in_a_dump_reach_its_rollups);
+    tcase_add_test(cases, an_expired_row_with_only_strings_is_refused);
+    tcase_add_test(cases, a_first_line_may_not_repeat_a_name);
     tcase_add_loop_test(cases, lines_may_add_values_to_a_row_but_replace_none, 0, 2);
     tcase_add_loop_test(cases, concurrent_inserts_of_one_row_conflict, 0,
                         2 * (int)(sizeof overlaps / sizeof *overlaps));
