@@ -24,6 +24,9 @@ echo "SDB_PRIVATE_$1 {"
     }
     $2 == "T" && $3 ~ /^sdb__(share_lock_at_once|txn_has_priority|db_options)$/ { wanted[$3] = 1 }
     $2 == "T" && $3 == "sdb__sql_set_write_turn" { wanted[$3] = 1 }
+    $2 == "T" && $3 ~ /^sdb__stmt_(returns_messages|check_may_drop_rows|withhold_rows)$/ {
+        wanted[$3] = 1
+    }
     $2 == "T" && $3 == "sdb__log_archive_ignore" { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__(wait_(observe|check)$|reader_profile_|name_guard_)/ { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__(sql_has_(readers|stale_read)$|file_access_)/ { wanted[$3] = 1 }

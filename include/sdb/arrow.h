@@ -89,7 +89,8 @@ struct ArrowArrayStream {
 
 /*
  * Begins to read a statement as batches of up to `rows` rows; 0: 65536. Its columns are the
- * children of a struct array. *out_stream is owned: call its release.
+ * children of a struct array. *out_stream is owned: call its release. A query that returns the
+ * messages it takes is refused with SDB_INVALID, because a failed batch would lose them.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_stmt_arrow(sdb_stmt *stmt, uint64_t rows,
                                                struct ArrowArrayStream *out_stream);

@@ -85,7 +85,8 @@ typedef struct sdb_client_statement {
 enum {
     SDB_CLIENT_CYPHER = 1 << 0,      /* the statements are Cypher instead of SQL */
     SDB_CLIENT_FOREIGN_KEYS = 1 << 1, /* enforce them, whatever the server's setting */
-    SDB_CLIENT_NO_FOREIGN_KEYS = 1 << 2
+    SDB_CLIENT_NO_FOREIGN_KEYS = 1 << 2,
+    SDB_CLIENT_READ_ONLY = 1 << 3 /* a write fails with SDB_READONLY */
 };
 
 /* Zero in a field selects its default. Set `size` to sizeof(sdb_client_query). */

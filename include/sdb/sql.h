@@ -109,7 +109,10 @@ SDB_API void sdb_sql_close(sdb_sql *sql);
  * of them, SDB_CANCELLED.
  */
 typedef int (*sdb_row_fn)(void *context, sdb_stmt *stmt);
-/* Runs all statements of a text, up to the first that fails. fn may be NULL. */
+/*
+ * Runs all statements of a text, up to the first that fails. fn may be NULL, except for a query
+ * that returns the messages it takes. The message of the row at which fn aborts goes back.
+ */
 SDB_API SDB_MUST_USE sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn,
                                              void *context);
 

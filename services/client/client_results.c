@@ -47,6 +47,7 @@ static sdb_status write_request(struct text_writer *out, const sdb_client_query 
     if (query->flags & (SDB_CLIENT_FOREIGN_KEYS | SDB_CLIENT_NO_FOREIGN_KEYS))
         write_text(out, query->flags & SDB_CLIENT_FOREIGN_KEYS ? ",\"foreign_keys\":true"
                                                                : ",\"foreign_keys\":false");
+    if (query->flags & SDB_CLIENT_READ_ONLY) write_text(out, ",\"read_only\":true");
     if (query->graph) {
         write_text(out, ",\"graph\":");
         write_cstring(out, query->graph);

@@ -36,9 +36,9 @@ static const struct scoped_builtins {
     bool has_key; /* or a prefix, as the second argument */
 } scoped_builtins[] = {
     {"queue_send queue_receive queue_ack queue_nack queue_reject queue_extend queue_redrive "
-     "queue_delete queue_purge queue_messages queue_drop", SCOPE_QUEUE, false},
+     "queue_give_back queue_delete queue_purge queue_messages queue_drop", SCOPE_QUEUE, false},
     {"topic_create topic_drop topic_drop_group topic_publish topic_commit topic_seek topic_read "
-     "topic_poll topic_consume topic_groups", SCOPE_TOPIC, false},
+     "topic_poll topic_consume topic_give_back topic_groups", SCOPE_TOPIC, false},
     {"bucket_create bucket_drop", SCOPE_BUCKET, false},
     {"object_put object_get object_delete object_list object_versions", SCOPE_BUCKET, true}};
 

@@ -32,6 +32,13 @@ SDB_MUST_USE sdb_status sdb__sql_run_begin(sdb_sql *sql);
  * message to the program, so a front end must neither read rows ahead nor hide any.
  */
 bool sdb__stmt_takes_messages(const sdb_stmt *stmt);
+/* Whether its result is also the only place that they go to, so that unread ones go back. */
+bool sdb__stmt_returns_messages(const sdb_stmt *stmt);
+/*
+ * Refuses such a statement, unless it only counts its messages. It is for a caller that discards
+ * rows, or can fail after its last step. `caller` names that in the error.
+ */
+SDB_MUST_USE sdb_status sdb__stmt_check_may_drop_rows(const sdb_stmt *stmt, const char *caller);
 /* Whether the next step would end a statement that takes messages, so that none can go back. */
 bool sdb__stmt_is_on_last_message(const sdb_stmt *stmt);
 /*

@@ -8,7 +8,9 @@
 #include "sql-lite-frontend/dml/write_order.h"
 #include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
+#include "sql-lite-frontend/exec/taken_messages.h"
 #include "sql-lite-frontend/method/method.h"
+#include "sql-lite-frontend/resolve/message_loss.h"
 #include "sql-lite-frontend/resolve/real_digits.h"
 #include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/schema/strict.h"
@@ -114,6 +116,20 @@ unsigned sdb__stmt_values(const sdb_stmt *stmt, unsigned first, struct value *ou
 bool sdb__stmt_takes_messages(const sdb_stmt *stmt)
 {
     return stmt->parse.statement->takes_messages;
+}
+
+bool sdb__stmt_returns_messages(const sdb_stmt *stmt)
+{
+    return sdb__taken_are_returned(stmt->parse.statement);
+}
+
+sdb_status sdb__stmt_check_may_drop_rows(const sdb_stmt *stmt, const char *caller)
+{
+    if (!sdb__stmt_returns_messages(stmt) ||
+        sdb__message_loss_only_counts(stmt->parse.statement->select))
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "%s could drop the messages that this query takes; fetch its rows, "
+                "or insert them into a table; to skip messages, select count(*)", caller);
 }
 
 bool sdb__stmt_is_on_last_message(const sdb_stmt *stmt)

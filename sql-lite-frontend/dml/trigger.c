@@ -9,6 +9,7 @@
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/plan/plan.h"
 #include "sql-lite-frontend/plan/select/plan_select.h"
+#include "sql-lite-frontend/resolve/message_loss.h"
 #include "sql-lite-frontend/schema/connection.h"
 
 struct step {
@@ -102,6 +103,7 @@ static sdb_status plan_step(struct planner *planner, struct resolver *r, struct 
     step->cells.outside = &t->scope;
     if (s->kind == STATEMENT_SELECT) {
         sdb__resolve_select(r, s->select, over, NULL);
+        sdb__message_loss_check_trigger(r->p, s->select);
         TRY(r->p->status);
         planner->next_source = r->next_source;
         step->select = sdb__plan_select(planner, s->select, &step->cells, planner->next_source++);

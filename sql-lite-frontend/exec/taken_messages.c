@@ -35,14 +35,16 @@ static size_t count_savepoints(const struct sdb_sql *sql)
     return count;
 }
 
+bool sdb__taken_are_returned(const struct statement *statement)
+{
+    return statement->takes_messages && statement->kind == STATEMENT_SELECT &&
+           !statement->calls_writers && !statement->explain;
+}
+
 sdb_stmt *sdb__taken_statement(const struct run *run)
 {
-    for (sdb_stmt *s = run->sql->stmts; s; s = s->next) {
-        if (&s->run != run) continue;
-        const struct statement *statement = s->parse.statement;
-
-        return statement->kind == STATEMENT_SELECT && !statement->calls_writers ? s : NULL;
-    }
+    for (sdb_stmt *s = run->sql->stmts; s; s = s->next)
+        if (&s->run == run) return sdb__taken_are_returned(s->parse.statement) ? s : NULL;
     return NULL;
 }
 

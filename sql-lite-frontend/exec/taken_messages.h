@@ -22,11 +22,14 @@
 #include <stdbool.h>
 
 struct run;
+struct statement;
 
 /* Gives back the messages of `undo` from number `first` on. It may be called again, as a retry. */
 typedef sdb_status (*give_back_fn)(sdb_db *db, sdb_txn *txn, sdb_slice undo, uint64_t first);
 
-/* The statement of a run, if its result is the only place that its messages go to; or NULL. */
+/* Whether it takes messages, and its result is the only place that they go to. */
+bool sdb__taken_are_returned(const struct statement *statement);
+/* The statement of a run, if it is such a one; or NULL. */
 sdb_stmt *sdb__taken_statement(const struct run *run);
 /* Records the messages of one call. It copies `undo`. */
 SDB_MUST_USE sdb_status sdb__taken_add(sdb_stmt *stmt, int database, give_back_fn give_back,

@@ -8,6 +8,7 @@
  */
 #include "sql-lite-frontend/resolve/message_loss.h"
 
+#include "engine/base/ascii.h"
 #include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/literal_slot.h"
@@ -231,4 +232,30 @@ void sdb__message_loss_check(struct parse *p, struct select *select)
     }
     if (select == statement->select && p->status == SDB_OK)
         statement->has_row_per_message = has_row_per_message(select);
+}
+
+bool sdb__message_loss_only_counts(const struct select *select)
+{
+    const struct expr *x = select->result.count == 1 ? select->result.first->expr : NULL;
+
+    /* The planner turns the call into a column, which keeps these fields. */
+    return x && !select->before && !select->group.count && x->star && x->owner == select &&
+           ascii_casecmp(x->name, "count") == 0;
+}
+
+static bool is_not_writer(void *context, struct expr *x)
+{
+    (void)context;
+    return !sdb__builtin_writes(x);
+}
+
+void sdb__message_loss_check_trigger(struct parse *p, struct select *select)
+{
+    if (p->status != SDB_OK || !p->statement || !p->statement->takes_messages) return;
+    const char *name = taker_in_select(select);
+
+    if (!name || sdb__message_loss_only_counts(select)) return;
+    for (const struct item *i = select->result.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, is_not_writer, NULL)) return;
+    refuse(p, 0, name, "a SELECT in a trigger", "use INSERT; to skip messages, select count(*)");
 }

@@ -32,7 +32,9 @@ static bool tell(sqlite3_stmt *s, sqlite3_row_fn fn, void *context)
     return more;
 }
 
-static int run_all(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *context)
+/* `dropper` names the call if it may drop rows, and is otherwise NULL. */
+static int run_all(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *context,
+                   const char *dropper)
 {
     int code = SQLITE_OK;
 
@@ -42,8 +44,16 @@ static int run_all(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *conte
         code = sqlite3_prepare_v2(db, text, -1, &s, &text);
         if (code != SQLITE_OK) break;
         if (!s) continue;
+        const sdb_status status =
+            dropper ? sdb__stmt_check_may_drop_rows(s->stmt, dropper) : SDB_OK;
+
+        if (status != SDB_OK) {
+            (void)sqlite3_finalize(s);
+            return shim_note(db, status);
+        }
         while ((code = sqlite3_step(s)) == SQLITE_ROW)
             if (fn && !tell(s, fn, context)) {
+                if (sdb__stmt_returns_messages(s->stmt)) sdb__stmt_withhold_rows(s->stmt, 1);
                 (void)sqlite3_finalize(s);
                 return shim_fail(db, SQLITE_ABORT, "query aborted");
             }
@@ -61,7 +71,8 @@ int sqlite3_exec(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *context
     if (!db || !db->sql) return SQLITE_MISUSE;
     shim_lock(db);
     if (!shim_is_inherited(db)) shim_note_ok(db);
-    code = run_all(db, text ? text : "", fn, context);
+    code = run_all(db, text ? text : "", fn, context,
+                   fn ? NULL : "sqlite3_exec() without a callback");
     if (code != SQLITE_OK && error) *error = sqlite3_mprintf("%s", sqlite3_errmsg(db));
     shim_unlock(db);
     return code;
@@ -135,8 +146,9 @@ int sqlite3_get_table(sqlite3 *db, const char *text, char ***out_cells, int *out
     if (!db || !db->sql || !out_cells) return SQLITE_MISUSE;
     shim_lock(db);
     g.table = shim_new(sizeof *g.table);
+    if (!shim_is_inherited(db)) shim_note_ok(db);
     if (g.table)
-        code = sqlite3_exec(db, text, add_row, &g, NULL);
+        code = run_all(db, text ? text : "", add_row, &g, "sqlite3_get_table()");
     else
         g.code = SQLITE_NOMEM;
     if (g.code)

@@ -5,6 +5,7 @@
 #include <sdb/hook.h>
 #include <string.h>
 
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/schema/file_access.h"
 #include "tools/common/bytebuf.h"
 #include "tools/common/regexp_function.h"
@@ -56,6 +57,9 @@ static int prepare_query(const struct tool *tool, sdb_sql *sql, const char *quer
     if (status != SDB_OK) return tool_fail_status(tool, status);
     has_more = sdb_stmt_prepare(sql, query + size, SDB_SQL_WHOLE, &next, NULL) != SDB_OK || next;
     sdb_stmt_free(next);
+    if (*out && sdb__stmt_takes_messages(*out))
+        return tool_misuse(tool, "--query must be read-only; to export messages that it takes, "
+                                 "insert them into a table first");
     if (has_more || !*out || !sdb_stmt_columns(*out) || !sdb_stmt_reads_only(*out))
         return tool_misuse(tool, "--query must be one read-only statement that returns rows");
     return STATUS_DONE;

@@ -31,6 +31,8 @@ class Plan {
   schemaEpoch = 0;
   returnsRows = false;
   isReadonly = false;
+  /** Whether it takes messages, which go back unless their rows are confirmed. */
+  returnsMessages = false;
   parameters = new Parameters([]);
   shape = new Shape([]);
 
@@ -122,6 +124,7 @@ class Plans {
     }
     plan.returnsRows = reader.number() > 0;
     plan.isReadonly = reader.number() !== 0;
+    plan.returnsMessages = reader.number() !== 0;
     plan.parameters = new Parameters(reader.strings(), reader.number() !== 0);
     plan.isDescribed = true;
     plan.schemaEpoch = this.#session.main.schemaEpoch;

@@ -57,9 +57,17 @@ const readChanges = bigints => ({
   lastInsertRowid: /** @type {number | bigint} */ (reader.value(bigints)),
 });
 
-/** @param {Session} session @param {Plan} plan */
-function reset(session, plan) {
-  session.request(Op.reset).int(plan.slot);
+/**
+ * @param {Session} session @param {Plan} plan
+ * @param {boolean} isDelivered Whether the program gets the rows of the last reply.
+ */
+function requestReset(session, plan, isDelivered) {
+  session.request(Op.reset).int(plan.slot).int(Number(isDelivered));
+}
+
+/** @param {Session} session @param {Plan} plan @param {boolean} isDelivered */
+function reset(session, plan, isDelivered) {
+  requestReset(session, plan, isDelivered);
   session.send();
 }
 
@@ -117,11 +125,11 @@ class RowIterator {
   }
 
   /** @param {'done' | 'expired'} state */
-  #end(state) {
+  #end(state, isDelivered = true) {
     this.#state = state;
     this.#connection.iterators.delete(this.#entry);
     this.#onEnd();
-    reset(this.#connection, this.#plan);
+    reset(this.#connection, this.#plan, isDelivered);
     this.#connection.plans.stop(this.#plan);
   }
 
@@ -139,7 +147,7 @@ class RowIterator {
       if (values) readShape(plan, this.#mode);
       if (reader.more()) return { value: plan.shape.read(this.#mode, this.#bigints), done: false };
     } catch (error) {
-      this.#end('done');
+      this.#end('done', false);
       throw error;
     }
     return this.return();
@@ -279,10 +287,32 @@ class RowBatches {
 }
 
 /**
+ * Reads one reply of a query that returns messages. They go back unless all its rows convert.
+ * @param {Session} session @param {Plan} plan @param {number} fetch @param {Mode} mode
+ * @param {boolean} bigints @param {unknown[]} values @returns {Task<unknown[]>}
+ */
+function* messagesTask(session, plan, fetch, mode, bigints, values) {
+  /** @type {unknown[]} */
+  const rows = [];
+  try {
+    yield requestRows(session, plan, fetch, mode, values);
+    readShape(plan, mode);
+    if (readRows(plan, mode, bigints, rows)) yield requestReset(session, plan, true);
+  } catch (error) {
+    reset(session, plan, false);
+    throw error;
+  }
+  return rows;
+}
+
+/**
  * @param {Session} session @param {Plan} plan @param {Mode} mode @param {boolean} bigints
  * @param {unknown[]} values @returns {Task<unknown[]>}
  */
 function* rowsTask(session, plan, mode, bigints, values) {
+  if (plan.returnsMessages) {
+    return yield* messagesTask(session, plan, Fetch.BATCH, mode, bigints, values);
+  }
   /** @type {unknown[]} */
   const rows = [];
   yield requestRows(session, plan, Fetch.BATCH, mode, values);
@@ -293,7 +323,7 @@ function* rowsTask(session, plan, mode, bigints, values) {
       yield session.request(Op.fetch).int(plan.slot).int(Fetch.BATCH);
     }
   } catch (error) {
-    reset(session, plan);
+    reset(session, plan, false);
     throw error;
   }
   return rows;
@@ -309,6 +339,9 @@ function* runTask(session, start, _mode, bigints) {
 /** @param {Session} session @param {Start} start @param {Mode} mode @param {boolean} bigints */
 function* getTask(session, start, mode, bigints) {
   const { plan, values } = yield* start(session);
+  if (plan.returnsMessages) {
+    return (yield* messagesTask(session, plan, Fetch.NEXT, mode, bigints, values))[0];
+  }
   yield requestRows(session, plan, Fetch.FIRST, mode, values);
   const shape = readShape(plan, mode);
   return reader.more() ? shape.read(mode, bigints) : undefined;
@@ -456,6 +489,10 @@ class Statement {
   /** @param {unknown[]} args */
   get(...args) {
     const values = this.#valuesFor(args, true), plan = this.#readyPlan();
+    if (plan.returnsMessages) {
+      return this.#connection.run(
+        messagesTask(this.#connection, plan, Fetch.NEXT, this.#mode, this.#bigints, values))[0];
+    }
     requestRows(this.#connection, plan, Fetch.FIRST, this.#mode, values);
     this.#connection.send();
     const shape = readShape(plan, this.#mode);

@@ -4,6 +4,7 @@
 
 #include "bindings/node/src/node_session.h"
 #include "engine/text/embedding.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/api/stmt_display.h"
 #include "sql-lite-frontend/api/stmt_read_ahead.h"
@@ -18,13 +19,22 @@ struct prepared {
     sqlite3_stmt *stmt;
     bool has_large_parameters;
     enum detail detail; /* of the running query */
+    uint64_t unconfirmed; /* rows with messages in the last reply, until JavaScript has read them */
     struct wire_buffer names; /* of the columns as last reported, each with its NUL */
 };
+
+static void withhold_unconfirmed(struct prepared *statement)
+{
+    if (statement->unconfirmed)
+        sdb__stmt_withhold_rows(bridge_stmt(statement->stmt), statement->unconfirmed);
+    statement->unconfirmed = 0;
+}
 
 static void free_statement(void *object)
 {
     struct prepared *statement = object;
 
+    withhold_unconfirmed(statement);
     (void)sqlite3_finalize(statement->stmt);
     free(statement->names.data);
     free(statement);
@@ -107,7 +117,8 @@ static sdb_status prepare_briefly(struct session *s, const char *script, sdb_sli
 
 /*
  * slot, flags, SQL -> the remaining text (NULL: it has no statement), columns, readonly,
- * parameters..., whether it is in the standard dialect, whether its plan is complete
+ * whether it returns messages, parameters..., whether it is in the standard dialect, whether its
+ * plan is complete
  */
 static sdb_status prepare(struct session *s, struct wire_reader *in)
 {
@@ -132,6 +143,7 @@ static sdb_status prepare(struct session *s, struct wire_reader *in)
         stmt->may_be_cached = false;
     put_int(&s->reply, sdb_stmt_columns(stmt));
     put_int(&s->reply, sqlite3_stmt_readonly(statement->stmt));
+    put_int(&s->reply, sdb__stmt_returns_messages(stmt));
     for (unsigned i = 1; i <= sdb_stmt_params(stmt); i++)
         put_string(&s->reply, sqlite3_bind_parameter_name(statement->stmt, (int)i));
     put_tag(&s->reply, TAG_END);
@@ -202,10 +214,11 @@ static sdb_status start(struct session *s, struct prepared *statement, struct wi
 }
 
 /* `code` is the result of the last step. */
-static sdb_status finish(struct session *s, const struct prepared *statement, int code)
+static sdb_status finish(struct session *s, struct prepared *statement, int code)
 {
     const sdb_status status = session_check(s, code);
 
+    withhold_unconfirmed(statement);
     if (code != SQLITE_DONE) (void)sqlite3_reset(statement->stmt);
     if (statement->has_large_parameters) (void)sqlite3_clear_bindings(statement->stmt);
     return status;
@@ -228,6 +241,7 @@ static sdb_status run(struct session *s, struct wire_reader *in)
     int code;
 
     PROPAGATE(take_statement(s, in, &statement));
+    PROPAGATE(sdb__stmt_check_may_drop_rows(bridge_stmt(statement->stmt), "run()"));
     PROPAGATE(start(s, statement, in));
     code = sqlite3_step(statement->stmt);
     if (code == SQLITE_ROW && !sqlite3_stmt_readonly(statement->stmt))
@@ -302,12 +316,16 @@ static void put_display_text(struct wire_writer *out, sdb_stmt *stmt, unsigned c
     sdb__arena_done(&arena);
 }
 
-/* -> the values of some rows..., whether more may follow. `code` is the result of a step. */
+/*
+ * -> the values of some rows..., whether more may follow. `code` is the result of a step. A batch
+ * of messages has them all, and stays on its last row, so that they can still go back.
+ */
 static sdb_status put_rows(struct session *s, struct prepared *statement, enum fetch fetch,
                            int code)
 {
     sdb_stmt *stmt = bridge_stmt(statement->stmt);
     const unsigned columns = sdb_stmt_columns(stmt);
+    const bool has_messages = sdb__stmt_returns_messages(stmt);
     bool has_more, has_nested = false;
 
     for (unsigned i = 0; code == SQLITE_ROW && i < columns; i++)
@@ -318,7 +336,9 @@ static sdb_status put_rows(struct session *s, struct prepared *statement, enum f
             put_column(&s->reply, stmt, i);
             if (statement->detail == DETAIL_DISPLAY) put_display_text(&s->reply, stmt, i);
         }
-        if (fetch != FETCH_BATCH || session_reply_is_full(s)) break;
+        statement->unconfirmed += has_messages;
+        if (fetch != FETCH_BATCH) break;
+        if (has_messages ? sdb__stmt_is_on_last_message(stmt) : session_reply_is_full(s)) break;
     }
     has_more = code == SQLITE_ROW && fetch != FETCH_FIRST && !s->reply.bytes.is_short;
     put_tag(&s->reply, TAG_END);
@@ -377,15 +397,17 @@ static sdb_status fetch_more(struct session *s, struct wire_reader *in)
 
     PROPAGATE(take_statement(s, in, &statement));
     fetch = (enum fetch)take_count(in);
+    statement->unconfirmed = 0;
     return put_rows(s, statement, fetch, sqlite3_step(statement->stmt));
 }
 
-/* slot */
+/* slot, whether the program has got the rows of the last reply */
 static sdb_status reset(struct session *s, struct wire_reader *in)
 {
     struct prepared *statement;
 
     PROPAGATE(take_statement(s, in, &statement));
+    if (take_flag(in)) statement->unconfirmed = 0;
     return finish(s, statement, SQLITE_OK);
 }
 
@@ -419,7 +441,8 @@ static sdb_status exec(struct session *s, struct wire_reader *in)
         PROPAGATE(prepare_next(s, script, &text, &stmt));
         if (!stmt) break;
         status = s->is_cancelled(s) ? sdb_call_fail(NULL, SDB_CANCELLED, "interrupted")
-                                    : admit_statement(s, stmt);
+                                    : sdb__stmt_check_may_drop_rows(bridge_stmt(stmt), "exec()");
+        if (status == SDB_OK) status = admit_statement(s, stmt);
         if (status == SDB_OK) status = session_check(s, step_to_end(stmt));
         (void)sqlite3_finalize(stmt);
     }

@@ -277,3 +277,35 @@ test('a query gives back the messages that it does not return', t => {
   }
   deepEqual(consume.all(), ['c', 'd']);
 });
+
+test('a call that discards rows takes no message', async t => {
+  const db = open(t), consume = "SELECT value FROM topic_consume('log', 'g')";
+  db.exec(`SELECT topic_create('log');
+    SELECT topic_publish('log', char(value)) FROM generate_series(97, 100)`);
+  throws(() => db.exec(consume), /exec\(\) could drop the messages/);
+  throws(() => db.prepare(consume).run(), /run\(\) could drop the messages/);
+  await rejects(db.prepare(consume).runAsync(), /could drop the messages/);
+  db.exec("SELECT count(*) FROM topic_consume('log', 'g', 1)");
+  equal(await db.prepare(consume).pluck().getAsync(), 'b');
+  deepEqual(await db.prepare(consume).pluck().allAsync(), ['c', 'd']);
+  deepEqual(db.prepare(consume).all(), []);
+  equal(db.prepare(consume).get(), undefined);
+});
+
+test('messages go back if a row cannot be converted', async t => {
+  const db = open(t), consume = db.prepare("SELECT value FROM topic_consume('log', 'g')").pluck();
+  db.exec(`SELECT topic_create('log');
+    SELECT topic_publish('log', zeroblob(30000)) FROM generate_series(1, 9);
+    SELECT topic_publish('log', zeroblob(777))`);
+  const allocate = Buffer.allocUnsafeSlow;
+  t.after(() => Buffer.allocUnsafeSlow = allocate);
+  Buffer.allocUnsafeSlow = size => allocate(size === 777 ? -1 : size);
+  const lag = () => db.topic('log').partitions('g').map(at => at.nextOffset - at.groupOffset)[0];
+  throws(() => consume.all(), RangeError);
+  await rejects(consume.allAsync(), RangeError);
+  equal(lag(), 10);
+  throws(() => [...consume.iterate()], RangeError);
+  throws(() => consume.get(), RangeError);
+  await rejects(consume.getAsync(), RangeError);
+  equal(lag(), 1);
+});

@@ -249,7 +249,10 @@ class Items(Proxy):
     def _fill(self, count: int | None) -> None:
         self._check_complete()
         try:
-            self._ahead.extend(islice(self._target, count))
+            if getattr(self._target, "_takes_messages", False):  # a failure gives all rows back
+                self._ahead.extend(self._target.fetchmany(-1 if count is None else count))
+            else:
+                self._ahead.extend(islice(self._target, count))
         except BaseException:
             self._is_incomplete = not isinstance(self._target, sdb.KeyCursor)  # it keeps its place
             raise
@@ -433,7 +436,7 @@ class Topic(Proxy):
         topic: sdb.Topic = self._target
         return await self._worker.call_or_undo(
             lambda: topic.consume(group, limit=limit, member=member),
-            lambda records: topic._rewind(group, records),
+            lambda records: topic._give_back(group, records),
         )
 
 

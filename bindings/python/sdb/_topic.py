@@ -89,13 +89,12 @@ class Topic:
         return _records(write(self._connection, _RECORDS + "topic_consume(?, ?, ?, ?)",
                               self.name, group, check_range("limit", limit, 1), member))
 
-    def _rewind(self, group: str, records: list[Record]) -> None:
-        """Move a group back to consumed messages that never reached the caller."""
-        first = {record.partition: record.offset for record in reversed(records)}
+    def _give_back(self, group: str, records: list[Record]) -> None:
+        """Return consumed messages that never reached the caller to their group."""
         with self._connection._atomic():
-            for at in self.groups():
-                if at.group == group and first.get(at.partition, at.offset) < at.offset:
-                    self.seek(group, offset=first[at.partition], partition=at.partition)
+            for record in records:
+                write(self._connection, "SELECT topic_give_back(?, ?, ?, ?)",
+                      self.name, group, record.partition, record.offset)
 
     def commit(self, group: str, records: Iterable[Record]) -> None:
         """Move a group past messages from poll(), in their order. Each must be the group's next."""

@@ -321,6 +321,8 @@ int statement_step(Connection *c, sqlite3_stmt *stmt, bool may_wait);
 /* Brings `description` and `converters` up to date. */
 bool statement_describe(const Connection *c, struct statement *s);
 bool statement_run(Connection *c, PyObject *sql);
+/* Raises an error for a query that takes messages. `method` discards its rows. */
+bool statement_may_drop_rows(Connection *c, sqlite3_stmt *stmt, const char *method);
 bool script_run(Connection *c, const char *text);
 
 typedef struct {

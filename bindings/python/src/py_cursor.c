@@ -222,7 +222,8 @@ PyObject *cursor_executemany(Cursor *self, PyObject *const *args, Py_ssize_t cou
         return NULL;
     s = start(self, args[0]);
     ok = s && (!sqlite3_stmt_readonly(s->stmt) ||
-               misuse("executemany() can only execute DML statements."));
+               misuse("executemany() can only execute DML statements.")) &&
+         statement_may_drop_rows(self->connection, s->stmt, "executemany()");
     if (ok && s->is_dml) self->rowcount = 0;
     move_warnings(self->connection, &warnings);
     connection_leave(self->connection); /* the iterator may wait for a thread that needs it */

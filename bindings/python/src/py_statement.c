@@ -176,6 +176,14 @@ int statement_step(Connection *c, sqlite3_stmt *stmt, bool may_wait)
     return SQLITE_ERROR;
 }
 
+bool statement_may_drop_rows(Connection *c, sqlite3_stmt *stmt, const char *method)
+{
+    const sdb_status status =
+        stmt ? sdb__stmt_check_may_drop_rows(bridge_stmt(stmt), method) : SDB_OK;
+
+    return status == SDB_OK || connection_check(c, bridge_note(c->db, status));
+}
+
 static bool run_to_end(Connection *c, sqlite3_stmt *stmt)
 {
     int code = statement_step(c, stmt, true);
@@ -222,7 +230,8 @@ bool script_run(Connection *c, const char *text)
         int code;
 
         WITHOUT_GIL(code = sqlite3_prepare_v2(c->db, text, size, &stmt, &text));
-        ok = connection_check(c, code) && run_to_end(c, stmt);
+        ok = connection_check(c, code) && statement_may_drop_rows(c, stmt, "executescript()") &&
+             run_to_end(c, stmt);
         (void)sqlite3_finalize(stmt);
     }
     return ok;

@@ -89,6 +89,30 @@ class AsyncTest(DatabaseTest, unittest.IsolatedAsyncioTestCase):
                 await task
             self.assertEqual(len(await log.consume(group, member=member)), 4)
 
+    async def test_cancelled_consume_leaves_later_commits_alone(self) -> None:
+        log, other = await self.aio.topic("log"), self.db.topic("log")
+        for letter in "abcd":
+            await log.publish(letter)
+        task = asyncio.create_task(log.consume("g", limit=2))
+        await asyncio.sleep(0)
+        while not any(at.offset for at in other.groups()):
+            time.sleep(0.001)  # the loop must not deliver the result
+        with self.db.transaction():
+            self.assertEqual([record.value for record in other.consume("g", limit=1)], [b"c"])
+        task.cancel()
+        with self.assertRaises(asyncio.CancelledError):
+            await task
+        self.assertEqual([record.value for record in await log.consume("g")], [b"a", b"b", b"d"])
+
+    async def test_failed_fetch_gives_its_messages_back(self) -> None:
+        log = await self.aio.topic("log")
+        for value in b"a", b"\xff":
+            await log.publish(value)
+        rows = await self.aio.execute("SELECT CAST(value AS TEXT) FROM topic_consume('log', 'g')")
+        with self.assertRaisesRegex(sdb.Error, "UTF-8"):
+            await rows.fetchall()
+        self.assertEqual([record.value for record in await log.consume("g")], [b"a", b"\xff"])
+
     async def test_unread_messages_stay_in_their_topic(self) -> None:
         consume = "SELECT value FROM topic_consume('log', 'g')"
         log = await self.aio.topic("log")

@@ -47,6 +47,16 @@ class TakenMessages(DatabaseTest):
             cursor.fetchall()
         self.assertEqual(self.rest(), "abcdef")
 
+    def test_a_call_that_could_drop_rows_is_refused(self) -> None:
+        for call in (lambda: self.consumer.executescript(CONSUME),
+                     lambda: self.consumer.executemany(CONSUME, [()]),
+                     lambda: self.consumer.execute(CONSUME).__arrow_c_stream__(),
+                     lambda: next(self.consumer.execute(CONSUME).batches())):
+            with self.assertRaisesRegex(sdb.OperationalError, "could drop the messages"):
+                call()
+        self.consumer.executescript("SELECT count(*) FROM topic_consume('log', 'g', 1)")
+        self.assertEqual(self.rest(), "bcdef")
+
     def test_a_give_back_changes_the_data_version(self) -> None:
         cursor = self.consumer.execute(CONSUME)
         before = self.other.execute("PRAGMA data_version").fetchall()

@@ -14,6 +14,7 @@
 #include "services/core/statements.h"
 #include "services/protocols/hrana/hrana_encode.h"
 #include "services/protocols/hrana/hrana_session.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/parse/token.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -320,6 +321,8 @@ static sdb_status write_result(struct hrana_session *session, const struct hrana
     const bool is_streamed = is_cursor && !statement->writes;
     size_t counted_from = is_cursor ? out->buffer.size : 0;
 
+    if (!step->wants_rows)
+        TRY(sdb__stmt_check_may_drop_rows(statement->stmt, "a request that wants no rows"));
     for (;;) {
         sdb_status status = sdb_stmt_step(statement->stmt);
 

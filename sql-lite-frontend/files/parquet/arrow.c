@@ -22,6 +22,7 @@
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
 #include "sql-lite-frontend/exec/inherited.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/method/method.h"
@@ -492,6 +493,7 @@ static sdb_status open_arrow_stream(sdb_stmt *stmt, uint64_t rows, uint64_t byte
                                        "sdb_stmt_arrow: a batch must have fewer than 2^32 rows");
     if (!sdb_stmt_columns(stmt))
         return FAIL(SDB_INVALID, "sdb_stmt_arrow: the statement has no result columns");
+    TRY(sdb__stmt_check_may_drop_rows(stmt, "a conversion to Arrow, Parquet or a data frame"));
     r = sdb__mem_zalloc(memory, 1, sizeof *r);
     if (!r) return SDB_NOMEM;
     if (!resumes) sdb_stmt_reset(stmt);

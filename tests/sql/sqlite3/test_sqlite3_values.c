@@ -195,6 +195,33 @@ START_TEST(a_table_that_fails_is_none)
 }
 END_TEST
 
+static int abort_at_b(void *context, int count, char **values, char **names)
+{
+    (void)context, (void)count, (void)names;
+    return *values[0] == 'b';
+}
+
+START_TEST(a_script_loses_no_message)
+{
+    static const char consume[] = "SELECT value FROM topic_consume('t', 'g')";
+    sqlite3_stmt *stmt;
+    char **cells;
+
+    OK(sqlite3_exec(db, "SELECT topic_create('t'); SELECT topic_publish('t', char(value)) "
+                    "FROM generate_series(97, 99)", NULL, NULL, NULL));
+    ck_assert_int_eq(sqlite3_exec(db, consume, NULL, NULL, NULL), SQLITE_ERROR);
+    ck_assert_ptr_nonnull(strstr(sqlite3_errmsg(db), "without a callback could drop the messages"));
+    ck_assert_int_eq(sqlite3_get_table(db, consume, &cells, NULL, NULL, NULL), SQLITE_ERROR);
+    ck_assert_ptr_nonnull(strstr(sqlite3_errmsg(db), "sqlite3_get_table() could drop"));
+    ck_assert_int_eq(sqlite3_exec(db, consume, abort_at_b, NULL, NULL), SQLITE_ABORT);
+    OK(sqlite3_prepare_v2(db, "SELECT group_concat(value) FROM topic_poll('t', 'g')", -1, &stmt,
+                          NULL));
+    ck_assert_int_eq(sqlite3_step(stmt), SQLITE_ROW);
+    ck_assert_str_eq((const char *)sqlite3_column_text(stmt, 0), "b,c");
+    OK(sqlite3_finalize(stmt));
+}
+END_TEST
+
 START_TEST(a_statement_knows_whether_it_explains)
 {
     static const char *const texts[] = {"SELECT 'explain'", "/**/ explain SELECT 1",
@@ -463,6 +490,7 @@ int main(void)
     tcase_add_test(cases, keywords_are_listed_and_known_in_any_case);
     tcase_add_test(cases, texts_of_each_size_pass_through_arguments_and_columns);
     tcase_add_loop_test(cases, a_row_ends_with_a_reset_or_the_last_step, 0, 2);
+    tcase_add_test(cases, a_script_loses_no_message);
     tcase_add_test(cases, two_threads_read_one_row);
     tcase_add_loop_test(cases, a_parsed_schema_works_after_the_first_temporary_table, 0, 2);
     suite_add_tcase(suite, cases);

@@ -196,6 +196,20 @@ static sdb_status bind_received_value(sdb_stmt *stmt, unsigned number, sdb_clien
     }
 }
 
+/* A SELECT can write, as when it takes messages, which a failed export would lose. */
+static sdb_status send_read_only(sdb_client *client, struct bytebuf *text)
+{
+    const sdb_client_statement statement = {bytebuf_text(text), NULL};
+    const sdb_client_query query = {.size = sizeof query, .statements = &statement, .count = 1,
+                                    .flags = SDB_CLIENT_READ_ONLY};
+    const sdb_status status = text->failed ? SDB_NOMEM : sdb_client_send(client, &query);
+
+    if (status == SDB_READONLY)
+        return FAIL(status, "--query must be read-only; to export messages that it takes, insert "
+                    "them into a table first");
+    return status == SDB_OK ? sdb_client_next_result(client) : status;
+}
+
 static sdb_status copy_result(const struct remote_transfer *transfer, struct result_copy *copy,
                               struct progress *progress)
 {
@@ -204,7 +218,7 @@ static sdb_status copy_result(const struct remote_transfer *transfer, struct res
     sdb_status status;
 
     TRY(create_result_table(transfer, copy));
-    TRY(remote_send_sql(client, &copy->query, NULL));
+    TRY(send_read_only(client, &copy->query));
     if (sdb_client_columns(client) != copy->columns)
         return FAIL(SDB_CONFLICT, "the columns changed during the export; try again");
     for (unsigned i = 0; i < copy->columns; i++) {
@@ -234,7 +248,6 @@ static bool has_second_statement(const char *text)
     return false;
 }
 
-/* DESCRIBE accepts only a query, so a statement that writes is refused before it runs. */
 static int export_result(struct remote_transfer *transfer, const char *table, const char *query)
 {
     struct args args = *transfer->args;

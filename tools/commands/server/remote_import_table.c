@@ -253,7 +253,7 @@ static sdb_status encode_row_chunk(struct table_upload *upload)
             if (upload->is_missing[i]) continue;
             bytebuf_add_text(&upload->values, count == first ? "(?" : ",?");
             bytebuf_add_byte(&upload->params, count++ ? ',' : '[');
-            remote_add_value(&upload->params, upload->rows, i);
+            remote_add_value(&upload->params, remote_value_of(upload->rows, i));
         }
         bytebuf_add_byte(&upload->values, ')');
         upload->sent_rows++;

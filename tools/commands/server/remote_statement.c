@@ -58,17 +58,23 @@ static enum remote_kind classify_sql(const char *text)
     return REMOTE_SQL;
 }
 
-void remote_add_value(struct bytebuf *out, sdb_stmt *row, unsigned column)
+sdb_client_value remote_value_of(sdb_stmt *row, unsigned column)
 {
-    const sdb_type type = sdb_stmt_type(row, column);
-    const sdb_slice bytes = sdb_stmt_text(row, column);
+    return (sdb_client_value){sdb_stmt_type(row, column), sdb_stmt_int(row, column),
+                              sdb_stmt_real(row, column), sdb_stmt_text(row, column)};
+}
+
+void remote_add_value(struct bytebuf *out, sdb_client_value value)
+{
+    const sdb_type type = value.type;
+    const sdb_slice bytes = value.bytes;
 
     if (type == SDB_NULL) {
         bytebuf_add_text(out, "null");
     } else if (type == SDB_INTEGER) {
-        bytebuf_add_format(out, "%" PRId64, sdb_stmt_int(row, column));
+        bytebuf_add_format(out, "%" PRId64, value.integer);
     } else if (type == SDB_REAL) {
-        encode_real(out, sdb_stmt_real(row, column));
+        encode_real(out, value.real);
     } else if (type == SDB_TEXT && utf8_is_valid(bytes.data, bytes.size)) {
         encode_json(out, bytes.data, bytes.size);
     } else {
@@ -99,7 +105,7 @@ static int add_parameter(struct shell *shell, const char *name, size_t size, str
         bytebuf_add_byte(params, params->size ? ',' : '{');
         encode_json(params, name, size);
         bytebuf_add_byte(params, ':');
-        remote_add_value(params, stmt, 0);
+        remote_add_value(params, remote_value_of(stmt, 0));
     }
     sdb_stmt_free(stmt);
     return done;

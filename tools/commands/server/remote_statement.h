@@ -3,6 +3,8 @@
 #ifndef SDB_TOOLS_COMMANDS_SERVER_REMOTE_STATEMENT_H
 #define SDB_TOOLS_COMMANDS_SERVER_REMOTE_STATEMENT_H
 
+#include <sdb/client.h>
+
 #include "tools/shell/shell.h"
 
 enum remote_kind {
@@ -30,7 +32,9 @@ int remote_statement_read(struct shell *shell, const char **text, const char *en
                           struct remote_statement *out_statement);
 void remote_statement_done(struct remote_statement *statement);
 
-/* Appends a column's value as the JSON of a parameter. */
-void remote_add_value(struct bytebuf *out, sdb_stmt *row, unsigned column);
+/* A column's value, in the form in which a server returns one. */
+sdb_client_value remote_value_of(sdb_stmt *row, unsigned column);
+/* Appends a value as the JSON of a parameter. */
+void remote_add_value(struct bytebuf *out, sdb_client_value value);
 
 #endif

@@ -27,4 +27,18 @@ struct sql_verb {
 /* Runs the verb of the parsed subcommand, which must be in the list. */
 int sql_command_dispatch(struct tool *tool, const struct args *args, const struct sql_verb *verbs);
 
+/*
+ * A verb that takes messages. A server has committed before its rows are printed, so `give_back`
+ * runs there for each row that could not be written. Its parameters are those of the verb, followed
+ * by the row's columns from `first_key` to `last_key`.
+ */
+struct sql_take {
+    struct sql_verb verb;
+    unsigned shown; /* further columns are not printed */
+    unsigned first_key, last_key;
+    const char *give_back;
+};
+
+int sql_command_take(struct tool *tool, const struct args *args, const struct sql_take *take);
+
 #endif

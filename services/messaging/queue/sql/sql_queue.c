@@ -66,7 +66,8 @@ static sdb_status settle_or_fail(struct mq *mq, void *settlement)
 static sdb_status settle(sdb_call *call, enum mq_verb verb)
 {
     const bool extends = verb == MQ_EXTEND;
-    struct mq_settlement how = {verb, .duration_ms = extends ? 0 : SDB_MQ_BACKOFF};
+    const bool backs_off = !extends && verb != MQ_DEFER;
+    struct mq_settlement how = {verb, .duration_ms = backs_off ? SDB_MQ_BACKOFF : 0};
     const char *queue;
 
     TRY(sdb__builtin_text(call, 0, &queue));
@@ -80,6 +81,7 @@ static sdb_status settle(sdb_call *call, enum mq_verb verb)
 
 static sdb_status queue_ack(sdb_call *call) { return settle(call, MQ_ACK); }
 static sdb_status queue_nack(sdb_call *call) { return settle(call, MQ_NACK); }
+static sdb_status queue_give_back(sdb_call *call) { return settle(call, MQ_DEFER); }
 static sdb_status queue_reject(sdb_call *call) { return settle(call, MQ_REJECT); }
 static sdb_status queue_extend(sdb_call *call) { return settle(call, MQ_EXTEND); }
 
@@ -275,6 +277,7 @@ static const struct builtin queues_functions[] = {
     BUILTIN_SCALAR("queue_send", 2, 3, BUILTIN_WRITES, queue_send),
     BUILTIN_SCALAR("queue_ack", 2, 2, BUILTIN_WRITES, queue_ack),
     BUILTIN_SCALAR("queue_nack", 2, 4, BUILTIN_WRITES, queue_nack),
+    BUILTIN_SCALAR("queue_give_back", 2, 2, BUILTIN_WRITES, queue_give_back),
     BUILTIN_SCALAR("queue_reject", 2, 3, BUILTIN_WRITES, queue_reject),
     BUILTIN_SCALAR("queue_extend", 2, 3, BUILTIN_WRITES, queue_extend),
     BUILTIN_SCALAR("queue_redrive", 1, 2, BUILTIN_WRITES, queue_redrive),

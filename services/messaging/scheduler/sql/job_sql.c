@@ -24,6 +24,7 @@
 #include "index/kv/core/turns.h"
 #include "services/messaging/scheduler/sql/job_settings.h"
 #include "services/messaging/scheduler/store/job_spec.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/parse/parse.h"
 
 struct sql_attempt {
@@ -81,6 +82,7 @@ static sdb_status run_statement(struct sql_attempt *attempt, sdb_stmt *stmt)
 {
     sdb_status status;
 
+    TRY(sdb__stmt_check_may_drop_rows(stmt, "a job"));
     for (unsigned i = 1; i <= sdb_stmt_params(stmt); i++)
         TRY(bind_parameter(stmt, i, &attempt->job));
     do {

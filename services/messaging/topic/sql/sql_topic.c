@@ -86,6 +86,23 @@ static sdb_status topic_commit(sdb_call *call)
     return sdb_topic_commit(DB_AND_TXN(call), topic, group, (unsigned)partition, first, last);
 }
 
+static sdb_status topic_give_back(sdb_call *call)
+{
+    struct topic_take take = {.partition = UINT64_MAX, .first = UINT64_MAX};
+    const char *topic, *group;
+
+    TRY(sdb__builtin_text(call, 0, &topic));
+    TRY(sdb__builtin_text(call, 1, &group));
+    TRY(sdb__builtin_number(call, 2, 0, SDB_TOPIC_PARTITIONS_MAX - 1, &take.partition));
+    TRY(sdb__builtin_number(call, 3, 0, INT64_MAX, &take.first));
+    if (take.partition == UINT64_MAX || take.first == UINT64_MAX)
+        return FAIL(SDB_INVALID, "the partition and offset of topic_give_back() must not be NULL");
+    take.last = take.first;
+    TRY(sdb__topic_reopen_current(DB_AND_TXN(call), topic, group, &take));
+    sdb_give_int(call, take.epoch != 0);
+    return SDB_OK;
+}
+
 static sdb_status topic_seek(sdb_call *call)
 {
     const char *topic, *group;
@@ -357,6 +374,7 @@ static const struct builtin topics_functions[] = {
     BUILTIN_SCALAR("topic_drop_group", 2, 2, BUILTIN_WRITES, topic_drop),
     BUILTIN_SCALAR("topic_publish", 2, 4, BUILTIN_WRITES, topic_publish),
     BUILTIN_SCALAR("topic_commit", 4, 5, BUILTIN_WRITES, topic_commit),
+    BUILTIN_SCALAR("topic_give_back", 4, 4, BUILTIN_WRITES, topic_give_back),
     BUILTIN_SCALAR("topic_seek", 3, 3, BUILTIN_WRITES, topic_seek),
     BUILTIN_TABLE("topic_read", 1, 3, BUILTIN_READS, topic_read, MESSAGE_COLUMNS),
     BUILTIN_TABLE("topic_poll", 2, 4, BUILTIN_WRITES, topic_poll, MESSAGE_COLUMNS),

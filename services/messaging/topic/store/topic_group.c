@@ -463,6 +463,28 @@ sdb_status sdb__topic_reopen(sdb_db *db, sdb_txn *txn, const char *topic, const 
     return sdb__topic_transact(db, txn, SDB_TXN_WRITE, change_group, &change);
 }
 
+static sdb_status reopen_in_epoch(struct topic_group *group, const struct group_change *change)
+{
+    struct topic_take *take = change->take;
+    uint64_t offset;
+
+    TRY(read_offset(group, take->partition, &offset));
+    if (take->last >= group->log.head.next_offset)
+        return FAIL(SDB_INVALID, "offset %llu of partition %u has not been published",
+                    (unsigned long long)take->last, group->log.partition);
+    take->epoch = group->epoch;
+    return take->epoch ? reopen_take(group, change) : SDB_OK;
+}
+
+sdb_status sdb__topic_reopen_current(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
+                                     struct topic_take *take)
+{
+    struct group_change change = {reopen_in_epoch, topic, group, .take = take};
+
+    assert(take->first <= take->last);
+    return sdb__topic_transact(db, txn, SDB_TXN_WRITE, change_group, &change);
+}
+
 static sdb_status leave_group(struct topic_group *group, const struct group_change *change)
 {
     const unsigned number = sdb__topic_group_find(group, change->member);

@@ -63,6 +63,9 @@ sdb_status sdb__topic_give_back(sdb_db *db, sdb_txn *txn, const char *topic, con
  */
 sdb_status sdb__topic_reopen(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
                              struct topic_take take);
+/* The same in the group's current epoch, if it has one. Sets take->epoch to that, or to 0. */
+sdb_status sdb__topic_reopen_current(sdb_db *db, sdb_txn *txn, const char *topic, const char *group,
+                                     struct topic_take *take);
 
 /* ---- topic_consume.c ---------------------------------------------------------------------- */
 

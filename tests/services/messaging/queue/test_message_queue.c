@@ -230,7 +230,7 @@ START_TEST(bad_input_changes_nothing)
               "printable");
     SQL_FAILS("SELECT queue_ack('q', '1')", SDB_INVALID, "malformed receipt");
     SQL_FAILS("SELECT queue_redrive('q', NULL)", SDB_INVALID, "NULL");
-    SQL_FAILS("SELECT * FROM queue_receive('q', 1001)", SDB_INVALID, "1 to 1000");
+    SQL_FAILS("SELECT count(*) FROM queue_receive('q', 1001)", SDB_INVALID, "1 to 1000");
     SAYS(SEND(NULL, "a", .priority = 10), SDB_INVALID, "priority");
     SAYS(SEND(NULL, "a", .delay_ms = UINT64_MAX), SDB_INVALID, "delay_ms");
     COUNTS_ARE("0 0 0 0");
@@ -248,7 +248,8 @@ START_TEST(select_that_writes_is_a_write_statement)
     SQL_FAILS("SELECT queue_send('q', 'no'), queue_ack('q', '9-9')", SDB_CONSTRAINT, "stale");
     ROWS_ARE("COMMIT; SELECT changes()", "2");
     SQL_FAILS("SELECT * FROM v", SDB_INVALID, "a view");
-    SQL_FAILS("PRAGMA query_only = 1; SELECT * FROM queue_receive('q')", SDB_READONLY, "readonly");
+    SQL_FAILS("PRAGMA query_only = 1; SELECT count(*) FROM queue_receive('q')", SDB_READONLY,
+              "readonly");
     query("PRAGMA query_only = 0; EXPLAIN ANALYZE SELECT queue_send('q', 'c');"
           "SELECT queue_send('q', 'd') AS id ORDER BY id;"
           "WITH s(id) AS (SELECT queue_send('q', 'e')) SELECT id, id FROM s WHERE id > 0");
@@ -280,7 +281,7 @@ START_TEST(clients_cannot_read_or_take_outbox_messages)
 {
     OK(sdb__outbox_send(db, NULL, "sdb.mail", TEXT("secret"), NULL, &id));
     ROWS_ARE("SELECT id, length(body) FROM queue_messages('sdb.mail')", "1 0");
-    SQL_FAILS("SELECT * FROM queue_receive('sdb.mail')", SDB_INVALID, "reserved");
+    SQL_FAILS("SELECT count(*) FROM queue_receive('sdb.mail')", SDB_INVALID, "reserved");
     SQL_FAILS("SELECT queue_purge('sdb.mail')", SDB_INVALID, "reserved");
     SQL_FAILS("SELECT queue_delete('sdb.mail', 1)", SDB_INVALID, "only dead letters");
     ROWS_ARE("SELECT name, ready FROM queue_list()", "q 0 sdb.mail 1");

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_taken_messages.c: a query returns each message that it takes from a topic or a queue. */
+#include <sdb/arrow.h>
+
 #include "tests/sql/sql_fixture.h"
 
 static struct io *disk;
@@ -88,7 +90,9 @@ START_TEST(a_query_that_could_drop_rows_is_refused)
         {"MERGE INTO log USING @ AS m ON log.v = m.v WHEN MATCHED THEN DELETE", "MERGE"},
         {"EXPLAIN ANALYZE SELECT v FROM @", "EXPLAIN ANALYZE"},
         {("CREATE TRIGGER g AFTER INSERT ON log BEGIN SELECT v FROM @ LIMIT 1; END;"
-          "INSERT INTO log VALUES (1)"), "LIMIT"}};
+          "INSERT INTO log VALUES (1)"), "LIMIT"},
+        {("DROP TRIGGER g; CREATE TRIGGER g AFTER INSERT ON log BEGIN SELECT v FROM @; END;"
+          "INSERT INTO log VALUES (1)"), "a SELECT in a trigger"}};
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         BALKS(with_source(cases[i][0], _i), cases[i][1]);
@@ -106,6 +110,10 @@ START_TEST(a_query_that_keeps_every_row_runs)
         {"SELECT v, count(*) FROM @ GROUP BY 1", "a|1;b|1;c|1;d|1;e|1"},
         {("INSERT INTO log SELECT v FROM @ WHERE true ON CONFLICT DO UPDATE SET v = 0;"
           "SELECT count(*) FROM log"), "5"},
+        {("CREATE TRIGGER g AFTER INSERT ON log BEGIN SELECT count(*) FROM @; END;"
+          "INSERT INTO log VALUES (1)"), ""},
+        {("CREATE TRIGGER g AFTER INSERT ON log BEGIN SELECT topic_create(v) FROM @; END;"
+          "INSERT INTO log VALUES (1); SELECT count(*) FROM topic_partitions()"), "6"},
         {"SELECT 1 UNION SELECT 1 UNION ALL SELECT v FROM @", "1;a;b;c;d;e"},
         {"INSERT INTO log SELECT v FROM @; SELECT count(*) FROM log", "5"}};
 
@@ -129,6 +137,45 @@ START_TEST(a_statement_that_fails_takes_nothing)
     }
     GIVES("SELECT v FROM log", "c");
     REST_IS("a;b;c;d;e");
+}
+END_TEST
+
+START_TEST(a_call_that_could_drop_rows_is_refused)
+{
+    static const char *const queries[] = {"SELECT v FROM @", "SELECT max(v) FROM @",
+                                          "SELECT v, count(*) FROM @ GROUP BY v",
+                                          "SELECT v FROM @ UNION ALL SELECT count(*)"};
+    struct ArrowArrayStream stream;
+    sdb_stmt *stmt;
+
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) {
+        ck_assert_int_eq(sdb_sql_exec(sql, with_source(queries[i], _i), NULL, NULL), SDB_INVALID);
+        ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "without a callback could drop the messages"));
+    }
+    MUST(sdb_stmt_prepare(sql, with_source(queries[0], _i), SDB_SQL_WHOLE, &stmt, NULL));
+    ck_assert_int_eq(sdb_stmt_arrow(stmt, 0, &stream), SDB_INVALID);
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "could drop the messages"));
+    sdb_stmt_free(stmt);
+    MUST(sdb_sql_exec(sql, with_source("EXPLAIN QUERY PLAN SELECT v FROM @", _i), NULL, NULL));
+    DO("BEGIN");
+    REST_IS("a;b;c;d;e");
+    DO("ROLLBACK");
+    MUST(sdb_sql_exec(sql, with_source("SELECT count(*) AS skipped FROM @", _i), NULL, NULL));
+    REST_IS("");
+}
+END_TEST
+
+static int abort_at(void *letter, sdb_stmt *stmt)
+{
+    return *(const char *)sdb_stmt_text(stmt, 0).data == *(const char *)letter;
+}
+
+START_TEST(the_row_at_which_a_callback_aborts_goes_back)
+{
+    for (char letter = 'b'; letter <= 'e'; letter += 3)
+        ck_assert_int_eq(sdb_sql_exec(sql, with_source("SELECT v FROM @", _i), abort_at, &letter),
+                         SDB_CANCELLED);
+    REST_IS("e");
 }
 END_TEST
 
@@ -266,6 +313,22 @@ START_TEST(a_give_back_leaves_later_commits_alone)
 }
 END_TEST
 
+START_TEST(a_program_gives_back_single_messages)
+{
+    GIVES(TAKE(4) "; SELECT topic_give_back('t', 'g', 0, 1)", "a;b;c;d;1");
+    GIVES("SELECT topic_give_back('t', 'g', 0, 1), topic_give_back('t', 'g', 0, 4)", "1|1");
+    BALKS("SELECT topic_give_back('t', 'g', 0, 5)", "has not been published");
+    BALKS("SELECT topic_give_back('t', 'g', NULL, 1)", "must not be NULL");
+    GIVES(TAKE(9), "b;e");
+    GIVES("SELECT topic_seek('t', 'g', '{\"end\": true}'); SELECT topic_give_back('t', 'g', 0, 1);"
+          TAKE(9), "1;0");
+    GIVES("INSERT INTO log SELECT receipt FROM queue_receive('leased');"
+          "SELECT queue_give_back('leased', v) FROM log;"
+          "SELECT body, attempts FROM queue_receive('leased')", "1;a|1");
+    BALKS("SELECT queue_give_back('leased', v) FROM log", "stale receipt");
+}
+END_TEST
+
 START_TEST(overlapping_queries_return_each_message_once)
 {
     enum { MESSAGES = 300, QUERIES = 5 };
@@ -305,6 +368,9 @@ int main(void)
     tcase_add_loop_test(cases, a_query_that_could_drop_rows_is_refused, 0, SOURCES);
     tcase_add_loop_test(cases, a_query_that_keeps_every_row_runs, 0, SOURCES);
     tcase_add_loop_test(cases, a_statement_that_fails_takes_nothing, 0, SOURCES);
+    tcase_add_loop_test(cases, a_call_that_could_drop_rows_is_refused, 0, SOURCES);
+    tcase_add_loop_test(cases, the_row_at_which_a_callback_aborts_goes_back, 0, SOURCES);
+    tcase_add_test(cases, a_program_gives_back_single_messages);
     tcase_add_loop_test(cases, unread_messages_go_back, 0, SOURCES);
     tcase_add_loop_test(cases, messages_that_the_statement_has_passed_on_stay_taken, 0, SOURCES);
     tcase_add_loop_test(cases, a_give_back_follows_the_transaction_of_its_take, 0, SOURCES);

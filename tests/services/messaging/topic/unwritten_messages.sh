@@ -17,6 +17,9 @@ if [ -w /dev/full ]; then
     is "$?:$("$sdb" t.sdb "$left")" 1:abc "nor from the command"
 fi
 
+run "$sdb" export t.sdb --query "$consume" out.csv
+like "$status:$err:$("$sdb" t.sdb "$left")" "2:*insert them into a table*:abc" \
+    "an export is refused"
 run "$sdb" t.sdb ".mode table" "$consume"
 like "$status:$out" "0:*| a     |*| c     |*+-------+" "a table that can be written is whole"
 is "$("$sdb" t.sdb "$left")" "" "and its messages are committed"

@@ -48,6 +48,8 @@ def statements(server, connect):
             s.execute(*arguments)
     with fails("SQLITE_ERROR", "nope"):
         s.script(";INSERT INTO t VALUES (8, 0);; SELECT nope; DELETE FROM t")
+    with fails("SQLITE_ERROR", "could drop the messages"):
+        s.script("SELECT value FROM topic_consume('t', 'g')")
     s.call("store_sql", sql_id=5, sql="SELECT count(*) + ? FROM t")
     assert s.rows(5, 10) == [[14]]
     s.call("close_sql", sql_id=5)

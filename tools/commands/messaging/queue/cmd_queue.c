@@ -8,8 +8,6 @@ static const struct sql_verb verbs[] = {
     {"create", TOOL_MAKE, 2, "SELECT queue_create(?, ?)", true},
     {"list", TOOL_READ, 0, "SELECT name, ready, delayed, leased, dead FROM queue_list()", false},
     {"send", TOOL_WRITE, 3, "SELECT queue_send(?, ?, ?) AS id", false},
-    {"receive", TOOL_WRITE, 2, "SELECT id, receipt, attempts, body FROM queue_receive(?, ?)",
-     false},
     {"ack", TOOL_WRITE, 2, "SELECT queue_ack(?, ?)", true},
     {"nack", TOOL_WRITE, 3, "SELECT queue_nack(?, ?, ?)", true},
     {"peek", TOOL_READ, 3,
@@ -26,6 +24,21 @@ int cmd_queue(struct tool *tool, const struct args *args)
     return sql_command_dispatch(tool, args, verbs);
 }
 
+/* A message without a receipt has been deleted, and so is sent again. */
+static int cmd_queue_receive(struct tool *tool, const struct args *args)
+{
+    static const struct sql_take take = {
+        {"receive", TOOL_WRITE, 2,
+         "SELECT id, receipt, attempts, body, priority, expires_ms - sent_ms AS ttl_ms "
+         "FROM queue_receive(?, ?)", false},
+        .shown = 4, .first_key = 1, .last_key = 5,
+        .give_back = "SELECT CASE WHEN ?3 IS NULL THEN queue_send(?1, ?5, json_patch('{}', "
+                     "json_object('priority', ?6, 'ttl_ms', ?7))) "
+                     "ELSE queue_give_back(?1, ?3) END"};
+
+    return sql_command_take(tool, args, &take);
+}
+
 static const struct command queue_subcommands[] = {
     {"queue create", "DATABASE QUEUE [JSON]",
      "Create a work queue, or replace its options",
@@ -38,7 +51,7 @@ static const struct command queue_subcommands[] = {
      QUEUE_SEND_DETAILS, ACCEPT_QUEUE, 3, 4, cmd_queue},
     {"queue receive", "DATABASE QUEUE",
      "Lease messages: id, receipt, attempts and body",
-     QUEUE_RECEIVE_DETAILS, ACCEPT_QUEUE | ACCEPT(LIMIT), 2, 2, cmd_queue},
+     QUEUE_RECEIVE_DETAILS, ACCEPT_QUEUE | ACCEPT(LIMIT), 2, 2, cmd_queue_receive},
     {"queue work", "DATABASE QUEUE -- COMMAND [ARGUMENT...]",
      "Run a command for each message",
      QUEUE_WORK_DETAILS, ACCEPT_DATABASE | ACCEPT(LIMIT), 3, ARGS_MAX, cmd_queue_work},

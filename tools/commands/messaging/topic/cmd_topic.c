@@ -13,7 +13,6 @@ static const struct sql_verb verbs[] = {
      "FROM topic_partitions() GROUP BY topic ORDER BY topic", false},
     {"publish", TOOL_WRITE, 3, "SELECT topic_publish(?, ?, ?) AS offset", false},
     {"read", TOOL_READ, 4, MESSAGES "topic_read(?, ?, ?) LIMIT coalesce(?, -1)", false},
-    {"consume", TOOL_WRITE, 3, MESSAGES "topic_consume(?, ?, ?)", false},
     {"groups", TOOL_READ, 1, "SELECT * FROM topic_groups(?)", false},
     {"seek", TOOL_WRITE, 3, "SELECT topic_seek(?, ?, ?)", true},
     {"drop", TOOL_WRITE, 2,
@@ -22,6 +21,16 @@ static const struct sql_verb verbs[] = {
 int cmd_topic(struct tool *tool, const struct args *args)
 {
     return sql_command_dispatch(tool, args, verbs);
+}
+
+static int cmd_topic_consume(struct tool *tool, const struct args *args)
+{
+    static const struct sql_take take = {
+        {"consume", TOOL_WRITE, 3, MESSAGES "topic_consume(?, ?, ?)", false},
+        .shown = 5, .first_key = 0, .last_key = 1,
+        .give_back = "SELECT topic_give_back(?1, ?2, ?4, ?5)"};
+
+    return sql_command_take(tool, args, &take);
 }
 
 static const struct command topic_subcommands[] = {
@@ -39,7 +48,7 @@ static const struct command topic_subcommands[] = {
      TOPIC_DETAILS, ACCEPT_TOPIC | ACCEPT(LIMIT), 2, 4, cmd_topic},
     {"topic consume", "DATABASE TOPIC GROUP",
      "Commit a consumer group's next messages, and print them",
-     TOPIC_CONSUME_DETAILS, ACCEPT_TOPIC | ACCEPT(LIMIT), 3, 3, cmd_topic},
+     TOPIC_CONSUME_DETAILS, ACCEPT_TOPIC | ACCEPT(LIMIT), 3, 3, cmd_topic_consume},
     {"topic groups", "DATABASE TOPIC",
      "List consumer groups: partition, offset, lag and member",
      TOPIC_DETAILS, ACCEPT_TOPIC, 2, 2, cmd_topic},

@@ -17,7 +17,7 @@
     "JSON is {\"offset\": N}, {\"time_ms\": N} or {\"end\": true}. It applies to all partitions\n" \
     "unless it also has \"partition\".\n" TOPIC_DETAILS
 
-/* Runs any of the subcommands. */
+/* Runs any of the subcommands except `consume`. */
 int cmd_topic(struct tool *tool, const struct args *args);
 
 #endif
