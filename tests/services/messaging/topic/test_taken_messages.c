@@ -172,8 +172,10 @@ static int abort_at(void *letter, sdb_stmt *stmt)
 
 START_TEST(the_row_at_which_a_callback_aborts_goes_back)
 {
-    for (char letter = 'b'; letter <= 'e'; letter += 3)
-        ck_assert_int_eq(sdb_sql_exec(sql, with_source("SELECT v FROM @", _i), abort_at, &letter),
+    char letters[] = "be";
+
+    for (char *letter = letters; *letter; letter++)
+        ck_assert_int_eq(sdb_sql_exec(sql, with_source("SELECT v FROM @", _i), abort_at, letter),
                          SDB_CANCELLED);
     REST_IS("e");
 }
@@ -344,7 +346,7 @@ START_TEST(overlapping_queries_return_each_message_once)
         random = random * 1664525 + 1013904223;
         sdb_stmt *query = queries[(random >> 8) % QUERIES];
 
-        ck_assert_int_lt(steps, 20 * MESSAGES);
+        ck_assert_int_lt(steps, 20L * MESSAGES);
         if (random >> 30 == 0) {
             sdb_stmt_reset(query);
         } else if (sdb_stmt_step(query) == SDB_OK) {
