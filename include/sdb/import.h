@@ -78,7 +78,7 @@ enum {
     /* Whether to drop spaces around unquoted cells. Default: if one follows each separator. */
     SDB_IMPORT_TRIM = 1 << 12,
     SDB_IMPORT_NO_TRIM = 1 << 13,
-    SDB_IMPORT_KEEP_EMPTY_ROWS = 1 << 14, /* a row of empty cells is a row of NULLs */
+    SDB_IMPORT_KEEP_EMPTY_ROWS = 1 << 14, /* every row of empty cells is a row of NULLs */
     SDB_IMPORT_KEEP_BAD_UTF8 = 1 << 15,   /* invalid bytes in a UTF-8 file get only a warning */
     /* Rename columns as the sqlite3 shell does: a_1, a_2 and "?", not a, a_2 and column3. */
     SDB_IMPORT_SQLITE_NAMES = 1 << 16,

@@ -131,6 +131,7 @@ static void accept_trial(const struct round *round, const struct trial *t)
     add_tally(&pass->padded_rows, t->pass.padded_rows, before);
     add_tally(&pass->guards, t->pass.guards, before);
     if (t->pass.rows) pass->total_line = t->pass.total_line ? t->pass.total_line + before : 0;
+    if (t->pass.rows) pass->null_line = t->pass.null_line ? t->pass.null_line + before : 0;
     if (t->pass.member_lead > pass->member_lead) pass->member_lead = t->pass.member_lead;
     pass->has_irregular_lines |= t->pass.has_irregular_lines;
     pass->rows += t->pass.rows;

@@ -275,6 +275,7 @@ static sdb_status read_first_row(sdb_reader *r, const struct csv_guess *guess)
     /* An exported workbook has no rows that were only formatted. */
     if (status == SDB_OK && is_exported_header(r, &row))
         in->options.flags |= SDB_IMPORT_KEEP_EMPTY_ROWS;
+    layout->doubles_cr = in->end - in->at >= 2 && memcmp(in->data + in->at - 1, "\r\r\n", 3) == 0;
     layout->has_header = has_header(r, guess, &row);
     layout->has_extra_cell = guess->has_extra_cell && layout->has_header;
     layout->trims = flags & SDB_IMPORT_TRIM;
@@ -363,42 +364,82 @@ sdb_status sdb__csv_verify(sdb_reader *r)
 
 /* ---- rows --------------------------------------------------------------------------------- */
 
-static bool is_blank_line(sdb_reader *r, const struct csv_row *row)
+static bool is_blank_line(const struct csv_row *row)
 {
-    const unsigned flags = reader_options(r)->flags;
+    return row->count == 1 && row->cells->kind == CELL_PLAIN && !cell_trimmed(*row->cells).size;
+}
 
-    if (row->count > 1 || row->cells->kind != CELL_PLAIN || cell_trimmed(*row->cells).size)
-        return false;
-    if (r->column_count > 1) return true;
-    /* In a file of one column it may be a value. */
-    if (flags & SDB_IMPORT_KEEP_EMPTY_ROWS || (row->cells->size && r->phase == PHASE_TEXT))
-        return false;
-    if (r->phase != PHASE_TEXT && r->column_count) tally_add(&r->pass.empty_rows, r->line);
+static bool has_only_empty_cells(const sdb_reader *r, const struct csv_row *row)
+{
+    for (const struct text_cell *cell = row->cells; cell < row->cells + row->count; cell++)
+        if (cell->size || (cell->kind == CELL_QUOTED && !r->layout.quotes_all)) return false;
     return true;
 }
 
-/* Whether the last row is from a workbook, ends with CR LF, or lies between titles and footers. */
-static bool is_from_spreadsheet(const sdb_reader *r, const struct csv_row *row)
+static bool is_filler(const sdb_reader *r, char c)
 {
-    const struct sdb_input *in = &r->input;
+    const struct csv_dialect *dialect = &r->layout.dialect;
 
-    return in->stream.is_sheet || r->layout.header_line > 1 || reader_options(r)->skip_footer ||
-           memchr(in->data + in->at - row->size, '\r', row->size);
+    return c == dialect->separator || c == ' ' || c == '\t' || c == '\r' || c == '\n' ||
+           (c && c == dialect->line_end) || (r->layout.quotes_all && c == dialect->quote);
+}
+
+/* Puts back the row that was just scanned and finds the next text after it, maybe by reading. */
+static sdb_status find_next_text(sdb_reader *r, const struct csv_row *row)
+{
+    struct sdb_input *in = &r->input;
+    size_t distance = row->size;
+
+    in->at -= row->size;
+    in->line = r->line;
+    for (;;) {
+        while (in->at + distance < in->end && is_filler(r, in->data[in->at + distance])) distance++;
+        if (in->at + distance < in->end || in->is_last) break;
+        if (distance > in->options.max_row_bytes)
+            return IMPORT_FAIL(&in->options, SDB_LIMIT, "line %llu: the empty rows from here on "
+                               "are together longer than a row may be; remove them, or use %s",
+                               (unsigned long long)r->line,
+                               OPTION(&in->options, "max-row-size", "SIZE"));
+        TRY(sdb__input_extend(in));
+    }
+    r->pass.next_text = in->at + distance < in->end ? input_offset(in) + distance : UINT64_MAX;
+    return SDB_OK;
 }
 
 /*
- * Spreadsheets save rows that were only formatted as separators without text. In other files,
- * such as sdb's exports, those are rows of NULLs.
+ * Decides on a row whose first cell is empty or alone. *out_is_data is false if the row is skipped,
+ * or has been put back to be scanned again.
+ *
+ * An empty row is a row of NULLs, as sdb and other programs write it. A workbook's empty rows are
+ * only layout. So are those after the last data of a report, which is a file with titles or a
+ * footer, and the blank lines that end a file of one column.
  */
-static bool is_empty_row(sdb_reader *r, const struct csv_row *row)
+static sdb_status judge_empty_row(sdb_reader *r, const struct csv_row *row, bool *out_is_data)
 {
-    if (r->phase == PHASE_TEXT || reader_options(r)->flags & SDB_IMPORT_KEEP_EMPTY_ROWS)
-        return false;
-    for (const struct text_cell *cell = row->cells; cell < row->cells + row->count; cell++)
-        if (cell->size || (cell->kind == CELL_QUOTED && !r->layout.quotes_all)) return false;
-    if (!is_from_spreadsheet(r, row)) return false;
-    tally_add(&r->pass.empty_rows, r->line);
-    return true;
+    const struct sdb_input *in = &r->input;
+    const bool is_blank = is_blank_line(row);
+
+    *out_is_data = false;
+    if (is_blank && r->column_count > 1) return SDB_OK;
+    if (is_blank && r->layout.doubles_cr && row->size == 2 && in->data[in->at - 2] == '\r')
+        return SDB_OK; /* the rest of the previous line end */
+    if (in->options.flags & SDB_IMPORT_KEEP_EMPTY_ROWS || r->phase == PHASE_TEXT) {
+        *out_is_data = in->options.flags & SDB_IMPORT_KEEP_EMPTY_ROWS || !is_blank ||
+                       row->cells->size;
+        return SDB_OK;
+    }
+    if (!is_blank && !has_only_empty_cells(r, row)) {
+        *out_is_data = true;
+        return SDB_OK;
+    }
+    const bool may_be_layout = is_blank || r->layout.header_line > 1 || in->options.skip_footer;
+
+    if (may_be_layout && !in->stream.is_sheet && r->pass.next_text < input_offset(in))
+        return find_next_text(r, row);
+    *out_is_data = !in->stream.is_sheet && !(may_be_layout && r->pass.next_text == UINT64_MAX);
+    if (*out_is_data) r->pass.null_line = r->line;
+    else if (r->column_count) tally_add(&r->pass.empty_rows, r->line);
+    return SDB_OK;
 }
 
 /* A stray pair of quotes hides the rows between them in one cell. */
@@ -502,11 +543,13 @@ sdb_status sdb__csv_next(sdb_reader *r)
     const bool is_first_pass = r->phase != PHASE_FINAL; /* only that reports on the rows */
     struct csv_row row;
 
-    do {
+    for (bool is_data = false; !is_data;) {
         if (reader_is_at_stop(r)) return SDB_END;
         TRY(scan(r, &row));
-    } while ((!row.cells->size || row.count == 1) && !row.is_cut &&
-             (is_blank_line(r, &row) || is_empty_row(r, &row)));
+        if ((row.cells->size && row.count > 1) || row.is_cut) break;
+        TRY(judge_empty_row(r, &row, &is_data));
+    }
+    if (r->pass.null_line != r->line) r->pass.null_line = 0;
     if (row.has_stray_quote) tally_add(&r->pass.stray_quotes, r->line);
     /* The last row may lack a line end, so that one inside it counts as its only one. */
     if (row.lines > 1 || (r->input.at == r->input.end && row.lines && !ends_line(r)))

@@ -123,6 +123,10 @@ void sdb__report_rows(const sdb_reader *r)
                     "ordinary characters here, use %s",
                     (unsigned long long)pass->swallowed_rows.first_line,
                     OPTION(o, "quote", "none"));
+    if (pass->null_line)
+        IMPORT_WARN(o, "the last row, on line %llu, is empty, and is read as NULLs; if a "
+                    "spreadsheet has left such rows, remove them",
+                    (unsigned long long)pass->null_line);
     if (pass->total_line && pass->rows > 1)
         IMPORT_WARN(o, "the last row, on line %llu, looks like a total; to leave it out, use %s",
                     (unsigned long long)pass->total_line, OPTION(o, "skip-footer", "1"));

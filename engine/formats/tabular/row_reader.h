@@ -46,6 +46,7 @@ struct file_layout {
     bool has_header;
     bool trims;
     bool quotes_all;       /* so "" is a missing value, not an empty text */
+    bool doubles_cr;       /* lines end with CR CR LF, which is scanned as two line ends */
     unsigned min_cells;    /* a row may lack the unnamed columns at the end */
     bool has_extra_cell;   /* or have a trailing separator that the header lacks */
     uint64_t header_offset, header_line, header_digest;
@@ -65,6 +66,8 @@ struct pass {
     uint64_t rows, skipped;
     size_t file; /* the current one of several */
     struct tally stray_quotes, swallowed_rows, empty_rows, padded_rows, guards;
+    uint64_t null_line;  /* CSV: of the last row, if that has no text */
+    uint64_t next_text;  /* CSV: where text follows the last empty row; UINT64_MAX: nowhere */
     uint64_t total_line; /* of the last row, if that looks like a sum */
     bool has_irregular_lines; /* a row spans lines, or shares one */
     unsigned member_lead;     /* JSON: the most by which a member's position exceeds its column */

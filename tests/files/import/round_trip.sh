@@ -129,6 +129,17 @@ is "$out$err" "2sdb: COPY: $lost \"s\"$advice" "but takes the values that an imp
 "$sdb" import nulls.sdb nulls.csv --table t >/dev/null 2>&1
 is "$("$sdb" nulls.sdb 'SELECT count(*), count(a), count(b) FROM t')" "2|1|1" \
     "csv keeps a row of NULLs in text columns"
+for columns in a,b a; do
+    "$sdb" :memory: ".headers on" ".mode csv" ".once shell.csv" \
+        "WITH t(a, b) AS (VALUES (1, 2), (NULL, NULL), (3, 4)) SELECT $columns FROM t"
+    is "$("$sdb" :memory: "SELECT count(*), count(a) FROM 'shell.csv'" 2>/dev/null)" "3|2" \
+        "and so does the shell's csv of $columns"
+done
+{ echo a && yes '' | head -n 300000 && echo 7 && yes '' | head -n 300000; } >sparse.csv
+is "$("$sdb" :memory: "SELECT count(*), max(rowid), max(a) FROM 'sparse.csv'" 2>/dev/null)" \
+    "300001|300002|7" "a run of blank lines may be longer than the window"
+run "$sdb" import sparse.sdb sparse.csv --table t --max-row-size 100K
+like "$status:$err" "1:*line 2: the empty rows*--max-row-size*" "but not longer than a row may be"
 ok "a refusal leaves no file" test -z "$(find . -name 'no.*')"
 run "$sdb" export t.sdb loose.jsonl --table t
 like "$status:$err" '0:*column "b"*use --exact-blobs*' "without --exact, a loss is a warning"

@@ -105,10 +105,17 @@ static sdb_status next_line(struct graph_file *file, sdb_slice *out_line)
     return status;
 }
 
-static bool is_empty(const sdb_reader_row *row)
+/* A line of only separators is neither a node nor an edge. */
+static bool is_empty(const struct graph_file *file)
 {
-    for (unsigned i = 0; i < row->count; i++)
-        if (row->values[i].type != SDB_TEXT || row->values[i].size) return false;
+    const bool is_csv = file->reader && sdb_reader_format(file->reader) == SDB_IMPORT_CSV;
+
+    for (unsigned i = 0; i < file->row.count; i++) {
+        const sdb_reader_value *value = &file->row.values[i];
+
+        if (value->type == SDB_NULL ? !is_csv : value->type != SDB_TEXT || value->size)
+            return false;
+    }
     return true;
 }
 
@@ -118,7 +125,7 @@ sdb_status graph_file_next(struct graph_file *file)
     sdb_slice line;
 
     do status = file->reader ? sdb_reader_next(file->reader, &file->row) : next_line(file, &line);
-    while (status == SDB_OK && is_empty(&file->row));
+    while (status == SDB_OK && is_empty(file));
     if (status == SDB_CONSTRAINT)
         (void)snprintf(file->problem, sizeof file->problem, "%s", sdb_errmsg());
     if (status != SDB_OK || file->row.count == file->column_count) return status;
