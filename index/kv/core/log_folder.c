@@ -162,6 +162,16 @@ static bool is_hidden_log(uint64_t id)
     return id >> HIDDEN_LOG_TAG_SHIFT == HIDDEN_LOG_TAG;
 }
 
+struct log_name sdb__log_folder_expected(const struct io *io, const char *folder, uint64_t log_id)
+{
+    const char *suffix = strrchr(folder, '-');
+
+    if (!suffix || sdb__log_folder_is_hidden(folder) || !is_hidden_log(log_id) ||
+        count_log_names(io) == 1)
+        return (struct log_name){(int)strlen(folder), ""};
+    return (struct log_name){(int)(suffix - folder), log_suffixes[1]};
+}
+
 uint64_t sdb__log_folder_new_id(unsigned flags, uint64_t previous)
 {
     const bool hides = flags & SDB_OPEN_SQLITE_NAMES || is_hidden_log(previous);

@@ -59,4 +59,13 @@ uint64_t sdb__log_folder_new_id(unsigned flags, uint64_t previous);
 SDB_MUST_USE sdb_status sdb__log_folder_begin(const struct wal_options *options, const char *path,
                                               char *folder, struct wal **out_wal);
 
+/* The first `kept` bytes of a folder's name, and then `suffix`. */
+struct log_name {
+    int kept;
+    const char *suffix;
+};
+
+/* Where a missing log belongs, for a message. `folder` is from sdb__log_folder_find. */
+struct log_name sdb__log_folder_expected(const struct io *io, const char *folder, uint64_t log_id);
+
 #endif

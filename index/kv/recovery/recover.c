@@ -32,6 +32,7 @@
 #include "engine/platform/tunable.h"
 #include "index/kv/core/disk_room.h"
 #include "index/kv/core/log_archive.h"
+#include "index/kv/core/log_folder.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/writeset/body.h"
@@ -282,13 +283,15 @@ static sdb_status run(struct recovery *r)
 /* What to say when the log is not what the superblock promised. */
 static sdb_status log_trouble(sdb_db *db, sdb_status status)
 {
-    if (status == SDB_NOTFOUND)
-        return FAIL(SDB_CORRUPT,
-                    "%s was not closed cleanly, and its log %s is missing or belongs to another "
-                    "database: put the log back, or open with the log discarded (commits since the "
-                    "last checkpoint are then lost)",
-                    db->path, db->old_log.folder);
-    return status;
+    if (status != SDB_NOTFOUND) return status;
+    const struct log_name name = sdb__log_folder_expected(db->io, db->old_log.folder,
+                                                          sdb__pager_superblock(db->pager)->log_id);
+
+    return FAIL(SDB_CORRUPT,
+                "%s was not closed cleanly, and its log %.*s%s is missing or belongs to another "
+                "database: put the log back, or open with the log discarded (commits since the "
+                "last checkpoint are then lost)",
+                db->path, name.kept, db->old_log.folder, name.suffix);
 }
 
 sdb_status sdb__replay(sdb_db *db, struct replay *what)

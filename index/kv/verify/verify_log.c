@@ -14,6 +14,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
+#include "index/kv/core/log_folder.h"
 #include "index/kv/writeset/body.h"
 #include "index/kv/core/database.h"
 #include "index/kv/writeset/ops.h"
@@ -113,14 +114,18 @@ sdb_status sdb__verify_log(struct verify_run *run)
     sdb__body_done(&r.body);
     run->result.log_records = status == SDB_OK ? replay.records : r.bodies;
     if ((status == SDB_NOTFOUND || status == SDB_CORRUPT) && was_recovered(run)) return SDB_OK;
-    if (status == SDB_NOTFOUND && !superblock->log_is_optional)
+    if (status == SDB_NOTFOUND && !superblock->log_is_optional) {
+        const struct log_name name =
+            sdb__log_folder_expected(what->io, what->log_folder, superblock->log_id);
+
         sdb__verify_problem(
             run,
-            "the database was not closed cleanly, and its log %s is missing or belongs to another "
-            "database: put the log back; without it the commits after number %" PRIu64 " are lost",
-            what->log_folder, superblock->commit);
-    else if (status == SDB_CORRUPT && !r.reported)
+            "the database was not closed cleanly, and its log %.*s%s is missing or belongs to "
+            "another database: put the log back; without it the commits after number %" PRIu64
+            " are lost", name.kept, what->log_folder, name.suffix, superblock->commit);
+    } else if (status == SDB_CORRUPT && !r.reported) {
         sdb__verify_problem(run, "log %s is corrupt after commit %" PRIu64 ": %s",
                             what->log_folder, r.last_commit, sdb_errmsg());
+    }
     return status == SDB_NOTFOUND || status == SDB_CORRUPT ? SDB_OK : status;
 }

@@ -115,6 +115,13 @@ class Sidecars(InFolder):
         os.rename("a.db-sdblog", "a.db-wal")
         self.assertEqual(column(self.connect()), [1])
 
+    def test_missing_log_is_named_as_it_was(self):
+        Child(FILL).crash()
+        shutil.rmtree("a.db-sdblog")
+        for command in (["a.db", "SELECT * FROM t"], ["check", "a.db"]):
+            done = subprocess.run([os.environ["SDB"], *command], capture_output=True, text=True)
+            self.assertIn("a.db-sdblog is missing", done.stdout + done.stderr)
+
     def test_stale_log_is_not_applied_to_a_restored_copy(self):
         child = Child(FILL + "PRAGMA wal_checkpoint(TRUNCATE)")
         shutil.copy("a.db", "copy")
