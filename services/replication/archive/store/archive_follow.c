@@ -14,6 +14,7 @@
 #include "engine/base/thread.h"
 #include "index/kv/core/log_archive.h"
 #include "services/replication/archive/store/archive_handle.h"
+#include "services/replication/archive/store/folder_store.h"
 
 enum {
     VERIFY_MS = 3000, /* how often a missing next object is checked against a listing */
@@ -94,6 +95,8 @@ static sdb_status build_replica(struct archive *archive, struct bucket *bucket, 
 
     TRY(sdb__checkpoint_download(bucket, archive->io, &archive->checkpoint,
                                  archive->checkpoint_path.text, &header));
+    /* The replica takes its mode from this file. */
+    TRY(sdb__archive_narrow_download(archive->store->url, archive->checkpoint_path.text));
     archive->state = (struct local_state){.role = LOCAL_REPLICA, .archive_id = header.archive_id};
     TRY(prepare_copy(archive, path, options));
     TRY(sdb__path_exists(archive->io, archive->path, &exists));
@@ -116,6 +119,7 @@ sdb_status sdb__archive_create_replica(struct archive *archive, struct bucket *b
     TRY(sdb__path_join(&path, archive->folder.text, "/replica", ""));
     TRY(sdb__path_join(&part, path.text, ".part", ""));
     TRY(sdb__local_folder_create(archive->io, archive->folder.text));
+    TRY(sdb__archive_narrow_download(archive->store->url, archive->folder.text));
     TRY(sdb__database_remove(archive->io, path.text));
     TRY(sdb__database_remove(archive->io, part.text));
     status = build_replica(archive, bucket, path.text, options);

@@ -262,6 +262,7 @@ static sdb_status start_role(struct archive *archive, struct bucket *bucket,
     if (archive->db->guest && !archive->options.stands_by)
         return FAIL(SDB_BUSY, "%s is open in another process, so this one cannot archive it", path);
     sdb__io_inherit_access(archive->io, archive->db->file);
+    TRY(sdb__archive_store_narrow(archive->store, archive->db->file));
     if (archive->options.stands_by) TRY(sdb__shipping_stand_by(archive->handle));
     if (archive->db->guest) return sdb__archive_start_guest(archive, bucket);
     TRY(elect_owner(archive));

@@ -12,7 +12,6 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "engine/io/copy_access.h"
 #include "engine/remote/rados/rados_io.h"
 #include "engine/text/timestamp.h"
 #include "services/replication/archive/store/archive_files.h"
@@ -414,24 +413,11 @@ static sdb_status expect_no_database(const struct restore *restore)
     return sdb__log_folders_expect_none(restore->io, restore->path);
 }
 
-/*
- * The new files take their mode from the spill file. A folder's checkpoints have the permissions of
- * their database. Those of a bucket are unknown, so it counts as private.
- */
+/* The new files take their mode from the spill file. */
 static sdb_status restrict_new_files(struct restore *restore)
 {
-    const char *url = restore->watched.bucket.store->url;
-    struct stat source = {.st_mode = S_IRUSR | S_IWUSR};
-    struct file_path folder;
-
     if (!sdb__io_is_native(restore->io)) return SDB_OK;
-    if (is_folder_url(url)) {
-        TRY(sdb__path_join(&folder, url + strlen(FOLDER_URL_PREFIX), "/",
-                           ARCHIVE_CHECKPOINT_PREFIX));
-        if (stat(folder.text, &source) != 0)
-            return FAIL(SDB_IO, "cannot read the permissions of %s", folder.text);
-    }
-    TRY(sdb__access_narrow(-1, restore->spill_path.text, &source));
+    TRY(sdb__archive_narrow_download(restore->watched.bucket.store->url, restore->spill_path.text));
     sdb__io_inherit_access(restore->io, restore->spill);
     return SDB_OK;
 }

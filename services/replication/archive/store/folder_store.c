@@ -21,6 +21,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "engine/io/copy_access.h"
 #include "engine/io/backend.h"
 #include "engine/platform/os.h"
 #include "index/kv/core/log_shipper.h"
@@ -35,7 +36,7 @@ enum { URL_BYTES = 1024, ABANDONED_AFTER_S = 3600 };
 struct folder_store {
     struct object_store base; /* first */
     struct io *io;
-    bool owns_io;
+    bool owns_io, has_created_root;
     const char *root; /* in `url` */
     char url[URL_BYTES];
     struct file_path id_file; /* the folder itself, if a reader has found none */
@@ -453,6 +454,7 @@ static sdb_status open_folder(const char *url, struct io *writer_io, struct obje
     store->root = store->url + start;
     store->io = writer_io;
     store->owns_io = !writer_io;
+    store->has_created_root = writer_io && access(store->root, F_OK) != 0;
     sdb_status status = writer_io ? create_root(store)
                                   : sdb__io_new(SDB_BACKEND_POSIX, &sdb__mem_default, &store->io);
 
@@ -460,6 +462,42 @@ static sdb_status open_folder(const char *url, struct io *writer_io, struct obje
     if (status == SDB_OK) *out = &store->base;
     else close_store(&store->base);
     return status;
+}
+
+static sdb_status narrow_if_owned(const char *path, const struct stat *database)
+{
+    struct stat about;
+
+    if (stat(path, &about) != 0 || about.st_uid != geteuid()) return SDB_OK;
+    return sdb__access_narrow(-1, path, database);
+}
+
+sdb_status sdb__archive_store_narrow(struct object_store *base, const struct io_file *database)
+{
+    const struct folder_store *store = (struct folder_store *)base;
+    struct file_path uploads;
+    struct stat source;
+
+    if (base->ops->close != close_store || store->owns_io || !sdb__io_stat(database, &source))
+        return SDB_OK;
+    TRY(sdb__path_join(&uploads, store->root, UPLOADS, ""));
+    if (store->has_created_root) TRY(narrow_if_owned(store->root, &source));
+    TRY(narrow_if_owned(uploads.text, &source));
+    return narrow_if_owned(store->id_file.text, &source);
+}
+
+sdb_status sdb__archive_narrow_download(const char *url, const char *path)
+{
+    struct stat source = {.st_mode = S_IRUSR | S_IWUSR};
+    struct file_path folder;
+
+    if (is_folder_url(url)) {
+        TRY(sdb__path_join(&folder, url + strlen(FOLDER_URL_PREFIX), "/",
+                           ARCHIVE_CHECKPOINT_PREFIX));
+        if (stat(folder.text, &source) != 0)
+            return FAIL(SDB_IO, "cannot read the permissions of %s", folder.text);
+    }
+    return sdb__access_narrow(-1, path, &source);
 }
 
 sdb_status sdb__archive_store_open(const char *url, const sdb_s3_options *s3, struct io *writer_io,

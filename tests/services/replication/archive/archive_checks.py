@@ -16,7 +16,7 @@ import urllib.error
 from sdb_server import Server, serve
 
 SDB = sys.argv[1]
-URL = f"s3://{os.environ['SDB_TEST_S3_BUCKET']}/{sys.argv[2]}"
+URL = f"s3://{os.environ.get('SDB_TEST_S3_BUCKET')}/{sys.argv[2]}"
 FAST = ("--set", "archive.interval=5ms", "--set", "archive.poll=5ms")
 
 
@@ -79,6 +79,22 @@ def life_cycle():
     assert restored("SELECT sum(n) FROM t") == "15"
     generations = [json.loads(line) for line in sdb("archive", "list", URL, "--json").splitlines()]
     assert [g["starts_history"] for g in generations] == [True, True], generations
+
+
+def permissions():
+    os.umask(0o022)
+    sdb("a.sdb", "CREATE TABLE t(n)")
+    os.chmod("a.sdb", 0o600)
+    url = f"file://{os.path.abspath('folder')}"
+    with archived("a.sdb", "--no-auth", url=url) as writer:
+        writer.sql("INSERT INTO t VALUES (1)")
+        flush(writer)
+        with archived("b.sdb", "--no-auth", "--follow", url=url) as replica:
+            flush(replica)
+            assert replica.sql("SELECT n FROM t") == [[1]]
+            paths = ["folder", *glob.glob("folder/*"), *glob.glob("b.sdb*")]
+            assert "folder/uploads" in paths and glob.glob("folder/id-*"), paths
+            assert not [path for path in paths if os.stat(path).st_mode & 0o077], paths
 
 
 def errors():

@@ -26,6 +26,7 @@ run "$sdb" restore s3://bucket/db t.sdb --force
 like "$status $err" "2 *creates a new file*" "a restore from S3 replaces no file"
 run "$sdb" archive list s3://bucket/db --commits
 like "$status $err" "2 *only for an archive folder*" "an S3 archive does not list its commits"
+check "a folder and its follower are as private as the database" permissions
 
 run minio start
 if [ "$status" -eq 77 ]; then
