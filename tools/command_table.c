@@ -219,7 +219,7 @@ static const struct command recovery_subcommands[] = {
      "may be an earlier backup of a local FILE, and stays one complete database.\n"
      "Without --clean, the copy has whole pages, in which deleted data can remain.",
      ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT(INCREMENTAL) | ACCEPT(CLEAN) |
-     ACCEPT_CLIENT, 2, 2, cmd_backup},
+     ACCEPT(PARTIAL) | ACCEPT_CLIENT, 2, 2, cmd_backup},
     {"restore", "BACKUP FILE",
      "Verify a backup, copy it to FILE, and verify the copy",
      restore_details, ACCEPT(FORCE) | ACCEPT(ARCHIVE) | ACCEPT(LOG) | ACCEPT(UNTIL) | ACCEPT(JSON) |

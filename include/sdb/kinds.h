@@ -93,10 +93,13 @@ SDB_API SDB_MUST_USE sdb_status sdb_kinds_omitted(sdb_db *db, sdb_copy_format fo
 SDB_API SDB_MUST_USE sdb_status sdb_keyspace_omitted(sdb_db *db, const char *keyspace_name,
                                                      sdb_omission_fn fn, void *context);
 
-/* SDB_INVALID if any copy would lack data: sharded keyspaces, or what sdb_convert_open skipped. */
+/*
+ * SDB_INVALID if any copy would lack data: sharded keyspaces, object drives, or what
+ * sdb_convert_open skipped.
+ */
 SDB_API SDB_MUST_USE sdb_status sdb_kinds_require_local(sdb_db *db);
 
-/* Sets the callback that learns what VACUUM INTO left out. Without one, it makes the test above. */
+/* Sets the callback that learns what VACUUM INTO left out, after it has passed that test. */
 SDB_API void sdb_sql_on_omission(sdb_sql *sql, sdb_omission_fn fn, void *context);
 
 /* ---- copying tables ----------------------------------------------------------------------- */
@@ -120,8 +123,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_kinds_copy_tables(sdb_sql *from, const char 
  * must have an open transaction; after a failure, roll it back. `omitted` may be NULL.
  * The server tokens of `to` stay if `from` has none.
  *
- * SDB_INVALID: `from` has sharded keyspaces. SDB_EXISTS: a keyspace of `to` has the same name but
- * another engine or compression, or is open as a graph or an index.
+ * SDB_INVALID: either has sharded keyspaces or object drives. SDB_EXISTS: a keyspace of `to` has
+ * the same name but another engine or compression, or is open as a graph or an index.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_kinds_copy(sdb_sql *from, const char *schema, sdb_sql *to,
                                                sdb_omission_fn omitted, void *context);

@@ -54,11 +54,8 @@ struct data_kind {
     bool is_restored_last;        /* writes to other keyspaces change it */
     bool stays_unless_copied;     /* a destination keeps its own if the source has no entries */
     bool is_cached;               /* by a data model, so it cannot be replaced while in use */
-    /*
-     * What to call one item, if its rows are in other files. Each is then reported by itself, and
-     * a copy that cannot report omissions fails.
-     */
-    const char *remote_noun;
+    bool is_in_other_files;       /* so a copy of the database fails, unless it may be partial */
+    const char *remote_noun;      /* what to call one item, if each is reported by itself */
 
     /*
      * Reports its items with kind_item. It is called for each of its keyspaces, or once if it has

@@ -65,7 +65,7 @@ const struct data_kind sdb__kind_redis_scripts = {KIND_FACTS("redis-scripts"),
 const struct data_kind sdb__kind_shards = {
     {"sharded-keyspaces", 0, "use 'sdb cluster backup', or export it with GET /v1/kv/KEYSPACE"},
     .keyspaces = KIND_NAMES("sdb/shards"), .remote_noun = "sharded keyspace",
-    .catalog = {"name/", 5},
+    .catalog = {"name/", 5}, .is_in_other_files = true,
     .drop_advice = "use 'sdb cluster drop-keyspace'; in a file that has left its cluster, the "
                    "shell's 'drop sdb/shards' removes their list"};
 

@@ -26,6 +26,7 @@
 #include "index/kv/core/no_log.h"
 #include "index/kv/core/turns.h"
 #include "index/kv/db/remove_unused.h"
+#include "index/kv/extras/db_access.h"
 #include "sql-lite-frontend/api/attach_key.h"
 #include "sql-lite-frontend/api/clean_backup.h"
 #include "sql-lite-frontend/exec/inherited.h"
@@ -337,6 +338,19 @@ static bool is_same_database(const sdb_db *a, const sdb_db *b)
                       strcmp(sdb_path(a), sdb_path(b)) == 0);
 }
 
+/* A database that ATTACH has created is as private as the main one, whose rows it may get. */
+static sdb_status narrow_new_database(const struct sdb_sql *sql, sdb_db *db)
+{
+    sdb_stats stats = {.size = sizeof stats};
+    struct stat source, created;
+
+    if (!sdb__db_stat_file(sql->databases[DATABASE_MAIN].db, &source) || sdb_is_readonly(db) ||
+        !sdb__db_stat_file(db, &created) || created.st_uid != geteuid())
+        return SDB_OK;
+    TRY(sdb_stat(db, &stats)); /* a URI does not show whether its file has existed */
+    return stats.commit_sequence ? SDB_OK : sdb__db_narrow_access(db, &source);
+}
+
 static sdb_status attach_database(struct sdb_sql *sql, const char *path, const char *name,
                                   const struct key_clause *clause)
 {
@@ -350,6 +364,8 @@ static sdb_status attach_database(struct sdb_sql *sql, const char *path, const c
     TRY(limit_judge(sql->limits, SDB_LIMIT_ATTACHED, count_attached(sql) + 1));
     assert(place < DATABASES_MOST);
     if (!is_memory_name(path)) TRY(sdb__file_access_check_database(sql, "ATTACH"));
+    const bool may_be_new = !is_memory_name(path) && access(path, F_OK) != 0;
+
     TRY(open_database(sql, path, clause, &db));
     status = sdb_is_inherited(db) ? fail_inherited() : SDB_OK;
     if (status == SDB_OK && clause && sql->options.attach) /* the callback may ignore the key */
@@ -358,6 +374,7 @@ static sdb_status attach_database(struct sdb_sql *sql, const char *path, const c
         if (sql->databases[i].db && is_same_database(sql->databases[i].db, db))
             status = FAIL(SDB_INVALID, "database is already attached; %s is open as \"%s\"", path,
                           sql->databases[i].name);
+    if (status == SDB_OK && may_be_new) status = narrow_new_database(sql, db);
     sql->databases[place].db = db;
     if (status == SDB_OK) status = take_place(sql, place, name, db);
     if (status == SDB_OK) status = enter(sql, place, sql->mmap_bytes);
@@ -506,7 +523,7 @@ sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
     TRY(sdb__session_may_write(sql));
     TRY(sdb__file_access_check_database(sql, "VACUUM INTO"));
     if (!sql->databases[place].db) TRY(sdb__attach_temporary(sql));
-    if (!sql->hooks.omission) TRY(sdb__kind_calls.require_local(sql->databases[place].db));
+    TRY(sdb__kind_calls.require_local(sql->databases[place].db));
     TRY(refuse_uri_key(path));
     status = find_target(sql, path, &target);
     if (status == SDB_OK)

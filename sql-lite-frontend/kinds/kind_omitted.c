@@ -130,8 +130,9 @@ sdb_status sdb_keyspace_omitted(sdb_db *db, const char *keyspace_name, sdb_omiss
 
 static void refuse_omission(void *out_status, const char *message)
 {
-    *(sdb_status *)out_status = FAIL(SDB_INVALID, "the copy would lack the %s, and copy the rest "
-                                     "with 'sdb backup'", message);
+    *(sdb_status *)out_status = FAIL(SDB_INVALID, "the copy would lack the %s; to copy the rest, "
+                                     "give --partial to 'sdb backup', 'sdb export' or .dump",
+                                     message);
 }
 
 sdb_status sdb_kinds_require_local(sdb_db *db)
@@ -143,7 +144,7 @@ sdb_status sdb_kinds_require_local(sdb_db *db)
 
     if (status == SDB_OK) status = sdb__db_require_whole(db);
     for (size_t i = 0; status == SDB_OK && refusal == SDB_OK && (kind = sdb__kind_at(i)); i++)
-        if (kind->remote_noun) status = report_kind(&omission, kind);
+        if (kind->is_in_other_files) status = report_kind(&omission, kind);
     return sdb__walk_end(&omission.walk, status == SDB_OK ? refusal : status);
 }
 

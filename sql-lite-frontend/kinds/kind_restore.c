@@ -249,7 +249,8 @@ static sdb_status copy_keyspaces(struct kind_walk *source, struct kind_walk *des
     if (source->scope.db) TRY(sdb_kinds_require_local(source->scope.db));
     status = sdb_kinds_require_local(destination->scope.db);
     if (status == SDB_INVALID)
-        return FAIL(SDB_INVALID, "cannot replace a database that may have sharded keyspaces");
+        return FAIL(SDB_INVALID, "cannot replace a database that may have sharded keyspaces or "
+                                 "object drives");
     TRY(status);
     TRY(sdb__walk_all_keyspaces(source, copy_keyspace));
     sdb__restore_stop(destination->scope.txn);

@@ -43,6 +43,15 @@ for file in rows vacuumed.sdb restored.sdb backup.sdb; do
 done
 run "$sdb" import 644/from-dump.sdb more 600/k.csv
 is "$status:$(stat -c %a 644/from-dump.sdb)" 0:644 "an import keeps the mode of a database in use"
+"$sdb" public.sdb "CREATE TABLE p(a)" ".output early.txt" "ATTACH 't.sdb' AS a" \
+    "SELECT count(*) FROM a.t" ".once late.txt" "SELECT writefile('late.bin', a) FROM a.t LIMIT 1"
+is "$(stat -c %a early.txt late.txt late.bin | xargs)" "600 600 600" \
+    "the shell's files are as private as an attached database"
+"$sdb" t.sdb "ATTACH 'created.sdb' AS a; CREATE TABLE a.c AS SELECT 1; ATTACH 'public.sdb' AS b"
+is "$(stat -c %a created.sdb public.sdb | xargs)" "600 644" "ATTACH narrows only a file it creates"
+"$sdb" imported.sdb ".import --csv 600/k.csv k" 2>/dev/null
+"$sdb" public.sdb ".import --csv 600/k.csv k" 2>/dev/null
+is "$(stat -c %a imported.sdb public.sdb | xargs)" "600 644" ".import narrows only a new database"
 if chgrp 54321 t.sdb 2>/dev/null; then
     chmod 640 t.sdb
     run "$sdb" export t.sdb group.dump

@@ -131,6 +131,11 @@ is "$out" '1|a "q"|0
 4|5|0' ".import makes a table"
 is "$err" "rows.csv:4: expected 2 columns but found 1 - filling the rest with NULL
 rows.csv:5: expected 2 columns but found 3 - the extras are empty" "and reports uneven rows"
+printf 'total\nsmith,john\ndoe,jane\n' >narrow.csv
+run "$sdb" narrow.sdb ".import --csv narrow.csv t"
+like "$status:$err:$("$sdb" narrow.sdb "SELECT name FROM pragma_table_info('t')")" \
+    "1:narrow.csv:2: expected 1 columns but found 2*2 rows of narrow.csv could not*:total" \
+    ".import takes no header for a title"
 printf '5,a,b\n6,c\n' >long.csv
 run "$sdb" t.sdb ".import --csv long.csv u"
 like "$status:$err:$("$sdb" t.sdb "SELECT id FROM u WHERE id > '4'")" \

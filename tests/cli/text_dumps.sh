@@ -189,12 +189,14 @@ like "$status:$err" "0:*add --mdb-flags k=dupsort" "a forgotten dupsort gets a w
 "$sdb" all.sdb 'CREATE TABLE t(a)'
 "$sdb" kv put --ttl 1d all.sdb one b 2
 run "$sdb" export all.sdb - --format mdb
+like "$status:$out:$err" "1::*cannot hold the database's tables*--partial*" "tables are not lost"
+run "$sdb" export all.sdb - --format mdb --partial
 is "$(echo "$out" | grep database= | tr '\n' ' ')" 'database=empty database=one database=two ' \
     "an export has the program's keyspaces"
 like "$err" "*expiry times*does not include the tables*" "and names what it lacks"
 run "$sdb" export all.sdb two - --format mdb --mdb-named
 like "$out" "*database=two*" "--mdb-named names a single keyspace"
-run "$sdb" export all.sdb - --format mdb --mdb-flags tow=dupsort
+run "$sdb" export all.sdb - --format mdb --partial --mdb-flags tow=dupsort
 like "$status:$err" "1:*no such keyspace: tow*" "--mdb-flags checks its keyspace"
 run "$sdb" all.sdb 'export two shell.out --format ldb --key-hex' \
     'import copy shell.out --format ldb --key-hex --force'

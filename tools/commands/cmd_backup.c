@@ -132,8 +132,10 @@ int cmd_backup(struct tool *tool, const struct args *args)
     if (!done) done = tool_open(tool, args->operand[0].text, TOOL_READ, &db);
     if (!done && is_clean) done = reopen_if_archived(tool, args->operand[0].text, &db);
     if (done) return done;
-    done = is_incremental ? update_backup(tool, db, target, json)
-                          : write_backup(tool, db, target, json, is_clean);
+    done = kinds_require_whole(tool, db, args);
+    if (!done)
+        done = is_incremental ? update_backup(tool, db, target, json)
+                              : write_backup(tool, db, target, json, is_clean);
     return tool_close(tool, db, done);
 }
 

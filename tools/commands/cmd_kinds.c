@@ -20,6 +20,14 @@ void kinds_note_omission(void *context, const char *message)
               message);
 }
 
+int kinds_require_whole(const struct tool *tool, sdb_db *db, const struct args *args)
+{
+    /* Damage must not stop a copy from starting. kinds_report_omitted fails for it afterwards. */
+    const sdb_status status = args_has(args, OPTION_PARTIAL) ? SDB_OK : sdb_kinds_require_local(db);
+
+    return status == SDB_OK || status == SDB_CORRUPT ? STATUS_DONE : tool_fail_status(tool, status);
+}
+
 int kinds_report_omitted(const struct tool *tool, sdb_db *db, sdb_copy_format format)
 {
     char *noun = format == SDB_COPY_BACKUP ? (char[]){"backup"} : NULL;

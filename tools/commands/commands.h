@@ -62,7 +62,8 @@ int cmd_help(struct tool *tool, const struct args *args);
 #define ACCEPT_EXPORT                                                                              \
     (ACCEPT(FORMAT) | ACCEPT(KEY) | ACCEPT(SEPARATOR) | ACCEPT(NO_HEADER) | ACCEPT(COLUMNS) |      \
      ACCEPT(SQLITE) | ACCEPT(DOCUMENTS) | ACCEPT(FORCE) | ACCEPT(JSON) | ACCEPT(TABLE) |           \
-     ACCEPT(QUERY) | ACCEPT(RAW) | ACCEPT(GUARD) | ACCEPT(COMPRESSION) | ACCEPT(HEX))
+     ACCEPT(QUERY) | ACCEPT(RAW) | ACCEPT(GUARD) | ACCEPT(COMPRESSION) | ACCEPT(HEX) |             \
+     ACCEPT(PARTIAL))
 
 /*
  * keyspace NULL: those that the dump names. *db NULL: tool->path is opened into it, once the source
@@ -119,6 +120,8 @@ int check_show(struct tool *tool, sdb_db *db, bool json);
 sdb_status kinds_check(sdb_db *db, sdb_problem_fn report, void *context);
 /* What VACUUM does, with progress. */
 sdb_status kinds_vacuum(sdb_db *db, sdb_progress_fn progress, void *context);
+/* Fails if a copy would lack sharded keyspaces or object drives, unless `args` has --partial. */
+int kinds_require_whole(const struct tool *tool, sdb_db *db, const struct args *args);
 /* Warns of each kind of data that a finished copy lacks. */
 int kinds_report_omitted(const struct tool *tool, sdb_db *db, sdb_copy_format format);
 /* The sdb_omission_fn that prints such a warning. `context` is NULL, or a word for the copy. */

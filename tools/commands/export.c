@@ -510,6 +510,34 @@ static void note_internal_keyspaces(const struct export *job)
     }
 }
 
+static int note_any_row(void *out_has_row, sdb_stmt *row)
+{
+    (void)row;
+    *(bool *)out_has_row = true;
+    return 0;
+}
+
+/* For an export of the whole database. */
+static int refuse_partial_export(const struct export *job)
+{
+    sdb_sql *sql = NULL;
+    bool has_table = false;
+
+    if (!rows_format_is_mdb(job->format)) return kinds_require_whole(job->tool, job->db, job->args);
+    if (args_has(job->args, OPTION_PARTIAL)) return STATUS_DONE;
+    sdb_status status = sdb_sql_open(job->db, NULL, &sql);
+
+    if (status == SDB_OK)
+        status = sdb_sql_exec(sql, "SELECT 1 FROM sqlite_schema WHERE type = 'table' LIMIT 1",
+                              note_any_row, &has_table);
+    const int done = status == SDB_OK ? STATUS_DONE : tool_fail_status(job->tool, status);
+
+    sdb_sql_close(sql);
+    if (done || !has_table) return done ? done : kinds_require_whole(job->tool, job->db, job->args);
+    return tool_fail(job->tool, "LMDB's format cannot hold the database's tables; use --format "
+                     "dump, or add --partial to export only the keyspaces");
+}
+
 static int report_omitted(const struct export *job, const char *keyspace)
 {
     sdb_status status;
@@ -586,6 +614,7 @@ int export_from(struct tool *tool, sdb_db *db, const struct args *args, const ch
                    ? STATUS_MISUSED : export_table(tool, db, args, table, target);
     done = take_options(&job, keyspace);
     if (!done && sdb__db_require_whole(db) != SDB_OK) done = tool_fail_status(tool, SDB_INVALID);
+    if (!done && !keyspace) done = refuse_partial_export(&job);
     job.out.limit = (size_t)16 << 30;
     if (!done && job.format == FORMAT_SQLITE) {
         done = sqlitefile_export(tool, db, target, args_has(args, OPTION_FORCE),

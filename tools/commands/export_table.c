@@ -108,7 +108,8 @@ static void report_export(const struct table_export *job, double seconds)
 
 static int run_export(struct table_export *job, const char *target)
 {
-    int done = target_open(&job->target, job->tool, target, args_has(job->args, OPTION_FORCE));
+    int done = target_open_for(&job->target, job->tool, target, args_has(job->args, OPTION_FORCE),
+                               job->stmt);
     double seconds;
 
     progress_begin(&job->progress, "exporting", PROGRESS_ROWS);

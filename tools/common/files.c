@@ -15,33 +15,20 @@
 #include "engine/platform/os.h"
 #include "index/kv/core/replace_lock.h"
 
-/* False for an in-memory database, which has no permissions to inherit. */
-static bool stat_database(const struct tool *tool, struct stat *out)
-{
-    return tool->path && strcmp(tool->path, ":memory:") != 0 && stat(tool->path, out) == 0;
-}
-
 bool tool_is_database(const struct tool *tool, const char *path)
 {
     struct stat file, database;
 
-    return stat(path, &file) == 0 && stat_database(tool, &database) &&
-           database.st_ino == file.st_ino && database.st_dev == file.st_dev;
-}
-
-/* A server's database counts as private, because only the holder of a token can read it. */
-static bool stat_source(const struct tool *tool, struct stat *out)
-{
-    if (!tool->path || !tool_is_url(tool->path)) return stat_database(tool, out);
-    *out = (struct stat){.st_mode = S_IRUSR | S_IWUSR};
-    return true;
+    return stat(path, &file) == 0 && tool_stat_source(tool->path, &database) &&
+           !tool_is_url(tool->path) && database.st_ino == file.st_ino &&
+           database.st_dev == file.st_dev;
 }
 
 /* Creates a file that must not exist yet. */
 static int create_copy(const struct tool *tool, const char *path, int access)
 {
     struct stat database, file;
-    bool inherits = stat_source(tool, &database);
+    bool inherits = tool_stat_source(tool->path, &database);
     mode_t mode = inherits ? 0666 & sdb__access_allowed(&database, false) : 0666;
     int fd = open(path, access | O_CREAT | O_EXCL | O_CLOEXEC, mode);
 
@@ -55,7 +42,7 @@ static int create_copy(const struct tool *tool, const char *path, int access)
 int tool_create_file(const struct tool *tool, const char *path)
 {
     struct stat database;
-    const bool inherits = stat_source(tool, &database);
+    const bool inherits = tool_stat_source(tool->path, &database);
     int fd = create_copy(tool, path, O_WRONLY);
 
     if (fd >= 0 || errno != EEXIST) return fd;
@@ -75,7 +62,7 @@ static void set_allowed_mode(const struct tool *tool, int fd, mode_t mode)
     struct stat database, file;
 
     if (fstat(fd, &file) != 0) return;
-    if (stat_source(tool, &database))
+    if (tool_stat_source(tool->path, &database))
         mode &= sdb__access_allowed(&database, file.st_gid == database.st_gid);
     if ((file.st_mode & 0777) != (mode & 0777)) (void)fchmod(fd, mode & 0777);
 }

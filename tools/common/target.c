@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "sql-lite-frontend/api/copy_sources.h"
 #include "tools/common/escape.h"
 #include "tools/common/files.h"
 
@@ -67,6 +68,17 @@ int target_open(struct target *target, const struct tool *tool, const char *name
     done = target_fail(target);
     (void)close(fd);
     return tool_end_file(tool, target->part, name, force, done);
+}
+
+int target_open_for(struct target *target, const struct tool *tool, const char *name, bool force,
+                    const sdb_stmt *query)
+{
+    const int done = target_open(target, tool, name, force);
+
+    if (done || !target->part) return done;
+    const sdb_status status = sdb__query_narrow(query, fileno(target->file), name);
+
+    return status == SDB_OK ? STATUS_DONE : target_close(target, tool_fail_status(tool, status));
 }
 
 int target_write(struct target *target, const void *data, size_t size)

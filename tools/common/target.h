@@ -10,6 +10,7 @@
 #define SDB_TOOLS_TARGET_H
 
 #include <sdb/s3.h>
+#include <sdb/sql.h>
 
 #include "tools/common/bytebuf.h"
 #include "tools/common/tool.h"
@@ -25,6 +26,9 @@ struct target {
 
 /* An existing regular file or object is replaced only with `force`. */
 int target_open(struct target *target, const struct tool *tool, const char *name, bool force);
+/* The same for the rows of a query, so that the file is as private as the files that it reads. */
+int target_open_for(struct target *target, const struct tool *tool, const char *name, bool force,
+                    const sdb_stmt *query);
 /* On a terminal, control characters are escaped. */
 int target_write(struct target *target, const void *data, size_t size);
 /* Writes `text` and empties it. Fails if the buffer ran out of memory. */

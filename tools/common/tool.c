@@ -245,13 +245,36 @@ static uint64_t last_commit_of(sdb_db *db)
     return sdb_stat(db, &stats) == SDB_OK ? stats.commit_sequence : UINT64_MAX;
 }
 
-/* A database that gets its first data from tool->copied_from is as private as that file. */
+bool tool_stat_source(const char *place, struct stat *out)
+{
+    if (!place || strcmp(place, ":memory:") == 0) return false;
+    if (!tool_is_url(place)) return stat(place, out) == 0;
+    *out = (struct stat){.st_mode = S_IFREG | S_IRUSR | S_IWUSR};
+    return true;
+}
+
+/* Of a regular file or a server. */
+static bool stat_copied(const char *place, struct stat *out)
+{
+    return tool_stat_source(place, out) && S_ISREG(out->st_mode);
+}
+
+sdb_status tool_narrow_if_empty(sdb_db *db, const char *copied_from)
+{
+    struct stat source;
+
+    if (!stat_copied(copied_from, &source) || sdb_is_readonly(db) || last_commit_of(db))
+        return SDB_OK;
+    return sdb__db_narrow_access(db, &source);
+}
+
+/* A database that gets its first data from tool->copied_from is as private as that. */
 static sdb_status open_for_copy(const struct tool *tool, const char *path,
                                 const sdb_options *options, sdb_db **out_db)
 {
     struct stat source;
 
-    if (!tool->copied_from || stat(tool->copied_from, &source) != 0 || !S_ISREG(source.st_mode))
+    if (!stat_copied(tool->copied_from, &source))
         return open_or_encrypt(tool, path, options, out_db);
     const mode_t mask = umask(S_IRWXG | S_IRWXO);
 
@@ -259,8 +282,8 @@ static sdb_status open_for_copy(const struct tool *tool, const char *path,
     sdb_status status = open_or_encrypt(tool, path, options, out_db);
 
     (void)umask(mask);
-    if (status != SDB_OK || sdb_is_readonly(*out_db) || last_commit_of(*out_db)) return status;
-    status = sdb__db_narrow_access(*out_db, &source);
+    if (status != SDB_OK) return status;
+    status = tool_narrow_if_empty(*out_db, tool->copied_from);
     if (status != SDB_OK) ASIDE(sdb_close(*out_db));
     return status;
 }

@@ -34,7 +34,7 @@ struct tool {
     tool_open_fn *open_archived; /* opens the database in that case */
     uint64_t statement_ms; /* that one of SQL may take in the shell; 0: any time */
     const char *snapshot; /* the one to read; NULL: the database as it is */
-    const char *copied_from; /* the file that fills the database if it is empty; NULL: none */
+    const char *copied_from; /* the file or server that fills the database if empty, or NULL */
     bool force_sql;       /* the shell was started with --force: sql/ keyspaces may change */
     bool distrusts_schema; /* the shell's next connection starts with trusted_schema off */
     bool allows_files;    /* the shell was started with --file-access */
@@ -74,6 +74,14 @@ enum tool_access {
  * a status after a message.
  */
 int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_db **out_db);
+struct stat;
+/*
+ * The permissions of a file. A server counts as private, because only the holder of a token can
+ * read it. False for NULL, an in-memory database and a missing file.
+ */
+bool tool_stat_source(const char *place, struct stat *out);
+/* Makes a database without commits as private as the file or server that is about to fill it. */
+sdb_status tool_narrow_if_empty(sdb_db *db, const char *copied_from);
 /*
  * Closes it, and what is beneath; says what failed. Gives `status` back, or STATUS_FAILED if that
  * was STATUS_DONE.

@@ -180,6 +180,8 @@ int shell_databases_run(struct shell *shell, const struct args *args);
 int shell_schema_run(struct shell *shell, const struct args *args);
 int shell_recover_run(struct shell *shell, const struct args *args);
 int shell_dump_run(struct shell *shell, const struct args *args);
+/* The same, but the dump may lack what the database keeps in other files. */
+int shell_dump_print(struct shell *shell, const struct args *args);
 /* shell_vtab.c. Takes a dump's INSERT into sqlite_schema, and sets *out_size to its length. */
 int shell_vtab_defer(struct shell *shell, const char *text, const char *end, size_t *out_size);
 /* Creates the deferred tables. */
@@ -205,6 +207,10 @@ int shell_show_run(struct shell *shell, const struct args *args);
  */
 int shell_output_after(struct shell *shell, int done);
 int shell_output_end(struct shell *shell, int done);
+/* tool_create_file, for a file that is also as private as the attached databases. */
+int shell_create_file(const struct shell *shell, const char *path);
+/* Makes the file of .output or .once as private as the sources of a statement's rows. */
+sdb_status shell_output_narrow(const struct shell *shell, const sdb_stmt *stmt);
 /* Runs |COMMAND: "r" reads what it prints, "w" writes what it reads. pclose; NULL: see errno. */
 FILE *shell_program(const char *command, const char *way);
 /* Closes that pipe and waits for the command. Fails unless its exit status is 0. */

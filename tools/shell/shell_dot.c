@@ -135,6 +135,7 @@ static int run_backup(struct shell *shell, const struct args *args)
 {
     if (shell_needs_no_transaction(shell)) return STATUS_FAILED;
     if (keys_refuse_in_uri(shell->tool, args->operand[0].text)) return STATUS_MISUSED;
+    if (kinds_require_whole(shell->tool, shell->db, args)) return STATUS_FAILED;
     return backup_to(shell->tool, shell->db, args->operand[0].text, shell->mode == RENDER_JSON);
 }
 
@@ -281,7 +282,7 @@ const struct shell_command shell_dot_commands[] = {
       "ENGINE, and writes INT for BOOLEAN and TEXT for DATE, TIMESTAMP, DECIMAL and UUID.\n"
       "It also omits indexes with USING, and writes a materialized view or a rollup as a table.\n"
       "A contentless FTS5 table moves between the two only with sdb import and sdb export.",
-      ACCEPT(SQLITE), 0, ARGS_MAX, NULL}, shell_dump_run, false},
+      ACCEPT(SQLITE) | ACCEPT(PARTIAL), 0, ARGS_MAX, NULL}, shell_dump_run, false},
     {{".recover", "[NEW]", "Print what is readable in a damaged database as SQL, or save it as NEW",
       "    sdb bad.sdb .recover | sdb new.sdb\n"
       "Without NEW, it holds what .dump holds. See sdb help recover.",
@@ -345,9 +346,9 @@ const struct shell_command shell_dot_commands[] = {
       ACCEPT(CSV) | ACCEPT(ASCII) | ACCEPT(SCHEMA) | ACCEPT_DIALECT, 2, 2, NULL},
      shell_import_run, false},
     {{".backup", "TARGET",
-      "Back up the database to a new file", NULL, 0, 1, 1, NULL}, run_backup, false},
-    {{".save", "FILE", "Copy the database to a file, replacing an earlier copy", NULL, 0, 1, 2,
-      NULL}, shell_save_run, false},
+      "Back up the database to a new file", NULL, ACCEPT(PARTIAL), 1, 1, NULL}, run_backup, false},
+    {{".save", "FILE", "Copy the database to a file, replacing an earlier copy", NULL,
+      ACCEPT(PARTIAL), 1, 2, NULL}, shell_save_run, false},
     {{".restore", "FILE", "Replace the database by a copy made with .save or .backup",
       "This reconnects, so temporary tables, attached databases and PRAGMA settings are lost.\n"
       "An in-memory database is replaced by a temporary file, which is removed on exit.",

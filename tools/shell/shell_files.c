@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "sql-lite-frontend/api/copy_sources.h"
 #include "tools/common/files.h"
 #include "tools/common/keys.h"
 #include "tools/shell/shell.h"
@@ -92,10 +93,39 @@ int shell_output_after(struct shell *shell, int done)
     return done;
 }
 
-/* Opens the file or starts the program. Returns its descriptor, or -1 with errno set. */
-static int open_target(const struct tool *tool, struct shell_output *output)
+int shell_create_file(const struct shell *shell, const char *path)
 {
-    if (*output->target != '|') return output->fd = tool_create_file(tool, output->target);
+    mode_t denied = 0;
+
+    if (!shell->sql) return tool_create_file(shell->tool, path);
+    if (sdb__sources_denied(shell->sql, NULL, &denied) == SDB_OK &&
+        sdb__sources_narrow(shell->sql, NULL, -1, path) == SDB_OK) {
+        const mode_t mask = umask(S_IRWXG | S_IRWXO);
+
+        (void)umask(mask | denied);
+        const int fd = tool_create_file(shell->tool, path);
+
+        (void)umask(mask);
+        if (fd < 0 || sdb__sources_narrow(shell->sql, NULL, fd, path) == SDB_OK) return fd;
+        (void)close(fd);
+    }
+    tool_note("sdb: %s", sdb_errmsg());
+    errno = EPERM;
+    return -1;
+}
+
+sdb_status shell_output_narrow(const struct shell *shell, const sdb_stmt *stmt)
+{
+    const struct shell_output *output = &shell->output;
+
+    if (!output->redirected || output->pipe || !sdb_stmt_columns(stmt)) return SDB_OK;
+    return sdb__query_narrow(stmt, output->fd, output->target);
+}
+
+/* Opens the file or starts the program. Returns its descriptor, or -1 with errno set. */
+static int open_target(const struct shell *shell, struct shell_output *output)
+{
+    if (*output->target != '|') return output->fd = shell_create_file(shell, output->target);
     output->pipe = shell_program(output->target + 1, "w");
     return output->pipe ? fileno(output->pipe) : -1;
 }
@@ -112,7 +142,7 @@ static int redirect(struct shell *shell, const char *target)
     if (ferror(stdout)) return STATUS_FAILED; /* reported at exit; the file is not to blame */
     output->target = strdup(target);
     output->saved = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
-    if (output->target && output->saved >= 0) fd = open_target(shell->tool, output);
+    if (output->target && output->saved >= 0) fd = open_target(shell, output);
     output->redirected = fd >= 0 && dup2(fd, STDOUT_FILENO) >= 0;
     if (output->redirected) keys_note_plain_export(shell->tool);
     if (output->redirected) return STATUS_DONE;

@@ -85,7 +85,7 @@ static sdb_status read_file(sdb_call *call)
 static sdb_status write_to(sdb_call *call, const char *path, sdb_slice data)
 {
     const struct shell *shell = sdb_call_context(call);
-    const int fd = tool_create_file(shell->tool, path);
+    const int fd = shell_create_file(shell, path);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "wb");
     const int error = errno;
     bool good;

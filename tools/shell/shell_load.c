@@ -254,7 +254,7 @@ static int take_options(struct load *l, const struct args *args)
     l->feedback.hides_detected = true;
     o->name = l->path;
     o->flags |= SDB_IMPORT_TEXT | SDB_IMPORT_RAGGED | SDB_IMPORT_KEEP_BAD_UTF8 |
-                SDB_IMPORT_SQLITE_NAMES;
+                SDB_IMPORT_SQLITE_NAMES | SDB_IMPORT_SKIP_IS_EXACT;
     if (l->columns) o->flags |= SDB_IMPORT_NO_HEADER;
     if (l->columns <= 1) o->flags |= SDB_IMPORT_KEEP_EMPTY_ROWS;
     if (!o->max_row_bytes) o->max_row_bytes = SDB_IMPORT_ROW_BYTES_MAX;
@@ -288,6 +288,8 @@ int shell_import_run(struct shell *shell, const struct args *args)
     if (done) return done;
     status = count_columns(&l);
     done = status == SDB_OK ? take_options(&l, args) : tool_fail_status(shell->tool, status);
+    if (!done && *l.path != '|' && !l.schema) status = tool_narrow_if_empty(shell->db, l.path);
+    if (!done && status != SDB_OK) done = tool_fail_status(shell->tool, status);
     if (done || *l.path != '|') return done ? done : load_from(&l, import_path(l.path));
     l.pipe = shell_program(l.path + 1, "r");
     if (!l.pipe) return tool_fail(shell->tool, "cannot run \"%s\"", l.path + 1);

@@ -27,7 +27,7 @@ static int dump_recovered(struct shell *shell, const struct args *args, const ch
     shell->tool->path = path;
     (void)unlink(file); /* now, because a closed pipe may end the process */
     (void)rmdir(folder);
-    if (shell->db && shell_dump_run(shell, args)) done = STATUS_FAILED;
+    if (shell->db && shell_dump_print(shell, args)) done = STATUS_FAILED;
     return shell_close(shell, done);
 }
 

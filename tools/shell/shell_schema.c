@@ -631,7 +631,7 @@ static int dump_schema(struct dumping *d, const struct args *args)
     return done;
 }
 
-int shell_dump_run(struct shell *shell, const struct args *args)
+int shell_dump_print(struct shell *shell, const struct args *args)
 {
     struct dumping d = {.shell = shell, .for_sqlite = args_has(args, OPTION_SQLITE)};
     int done = shell_sql_open(shell) ? STATUS_FAILED : refuse_missing(shell, args);
@@ -656,4 +656,11 @@ int shell_dump_run(struct shell *shell, const struct args *args)
     bytebuf_done(&d.select);
     bytebuf_done(&d.last);
     return done;
+}
+
+int shell_dump_run(struct shell *shell, const struct args *args)
+{
+    if (shell_sql_open(shell)) return STATUS_FAILED;
+    if (!args->count && kinds_require_whole(shell->tool, shell->db, args)) return STATUS_FAILED;
+    return shell_dump_print(shell, args);
 }

@@ -128,10 +128,11 @@ sdb_status shell_sql_run(struct shell *shell, const char *statement)
 /* Runs one statement, and prints what it gives. */
 static int run_one(struct shell *shell, sdb_stmt *stmt)
 {
-    sdb_status status = shell_lock(shell, stmt);
+    sdb_status status = shell_output_narrow(shell, stmt);
     struct sheet sheet = {0};
     bool good = true;
 
+    if (status == SDB_OK) status = shell_lock(shell, stmt);
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
     if (sdb_stmt_columns(stmt)) sheet_begin(&sheet, &shell->style, stmt, stdout);
     progress_begin(&shell->progress, "working", PROGRESS_ROWS);

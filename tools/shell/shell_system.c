@@ -153,7 +153,7 @@ int shell_save_run(struct shell *shell, const struct args *args)
     char *copy;
     int done;
 
-    if (!file) return STATUS_FAILED;
+    if (!file || kinds_require_whole(shell->tool, shell->db, args)) return STATUS_FAILED;
     exists = stat(file, &about) == 0;
     if (exists && check_replaceable(shell, file, &about)) return STATUS_FAILED;
     if (asprintf(&copy, "%s.save-%ld", file, (long)getpid()) < 0)

@@ -43,4 +43,5 @@ static sdb_status list_object_drives(struct kind_scope *scope)
 const struct data_kind sdb__kind_object_drives = {
     {"object-drives", 0, "copy each drive's folder after the database, for example with rsync -a"},
     .host = &sdb__kind_objects, .list = list_object_drives, .blocks_host_drop = true,
+    .is_in_other_files = true,
     .drop_advice = "delete the objects, and let the owner of the drives reclaim their shards"};

@@ -201,7 +201,7 @@ static sdb_status copy_to_text(struct copy_job *job, sdb_stmt *query, struct tex
     text->is_raw = o->flags & SDB_IMPORT_RAW;
     text->null_text = o->null_text;
     text->context = &file;
-    status = sdb__output_open(&file, job->stmt->sql, path, o->codec);
+    status = sdb__output_open(&file, query, path, o->codec);
     if (status == SDB_OK) status = sdb__export_text(text, query);
     text->context = NULL;
     job->rows = text->rows;

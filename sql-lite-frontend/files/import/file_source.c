@@ -22,6 +22,7 @@
 #include "engine/formats/tabular/import_config.h"
 #include "engine/platform/os.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/api/source_input.h"
 #include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
@@ -254,22 +255,15 @@ static bool is_read_once(const char *path)
 
 /* A call in the first plan of a statement. The last argument of its table is the digest. */
 struct planned_call {
-    struct plan_input input;
+    struct source_input source;
     const struct table *table;
 };
-
-/* The stamp of a file, which is another input, tells whether it has changed. */
-static bool never_changes(const struct plan_input *input)
-{
-    (void)input;
-    return false;
-}
 
 static const struct table *find_planned_call(const struct sdb_stmt *stmt,
                                              const struct method_spec *spec)
 {
     for (const struct plan_input *input = stmt->inputs; input; input = input->next) {
-        const struct table *table = input->has_changed == never_changes
+        const struct table *table = input->has_changed == sdb__source_never_changes
                                         ? ((const struct planned_call *)input)->table : NULL;
         unsigned i = 0;
 
@@ -306,8 +300,8 @@ static struct table *connect_call(struct resolver *r, const struct source *sourc
     write_digest(declaration_of(sql, table), digest);
     args[spec->arg_count++] = digest;
     if (!stmt || stmt->has_first_arena) return table;
-    *call = (struct planned_call){{stmt->inputs, never_changes}, table};
-    stmt->inputs = &call->input;
+    *call = (struct planned_call){{{stmt->inputs, sdb__source_never_changes}, args[0]}, table};
+    stmt->inputs = &call->source.input;
     return table;
 }
 

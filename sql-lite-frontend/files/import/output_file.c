@@ -16,10 +16,10 @@
 
 #include "engine/base/status.h"
 #include "engine/formats/tabular/import_config.h"
-#include "engine/io/copy_access.h"
 #include "engine/io/descriptor.h"
 #include "engine/platform/os.h"
 #include "index/kv/extras/db_access.h"
+#include "sql-lite-frontend/api/copy_sources.h"
 #include "sql-lite-frontend/api/session.h"
 
 enum { OUTPUT_FRAME_BYTES = 1 << 20 };
@@ -47,26 +47,21 @@ static bool is_replaceable(const char *path)
                          memcmp(head, "\x1f\x8b", 2) == 0 || memcmp(head, "\x28\xb5", 2) == 0);
 }
 
-static bool stat_source(const struct output_file *out, int database, struct stat *out_facts)
-{
-    const sdb_db *db = out->sql->databases[database].db;
-
-    return db && database != DATABASE_TEMP && sdb__db_stat_file(db, out_facts);
-}
-
 /*
  * A new file gets the permissions of the main database, and a replaced one keeps its own. Users who
- * cannot read all of the connection's databases lose theirs.
+ * cannot read all of the query's sources lose theirs.
  */
-static sdb_status create_temporary(struct output_file *out, const struct stat *replaced)
+static sdb_status create_temporary(struct output_file *out, const sdb_stmt *query,
+                                   const struct stat *replaced)
 {
     static _Atomic unsigned serial;
     struct stat source;
-    mode_t mode = replaced ? replaced->st_mode : 0666;
+    mode_t mode = replaced ? replaced->st_mode : 0666, denied;
 
-    if (!replaced && stat_source(out, DATABASE_MAIN, &source)) mode = source.st_mode | S_IWUSR;
-    for (int i = 0; i < DATABASES_MOST; i++)
-        if (stat_source(out, i, &source)) mode &= ~sdb__access_denied(&source, true);
+    if (!replaced && sdb__db_stat_file(out->sql->databases[DATABASE_MAIN].db, &source))
+        mode = source.st_mode | S_IWUSR;
+    TRY(sdb__sources_denied(out->sql, query, &denied));
+    mode &= ~denied;
     do {
         (void)snprintf(out->temporary, sizeof out->temporary, "%s.part-%x", out->path,
                        (unsigned)getpid() + serial++);
@@ -79,9 +74,7 @@ static sdb_status create_temporary(struct output_file *out, const struct stat *r
     /* Undoes the umask. A file system without permissions may refuse that. */
     if (replaced && !sdb__os_copy_access_list(AT_FDCWD, out->path, out->fd))
         (void)fchmod(out->fd, mode & 0666);
-    for (int i = 0; i < DATABASES_MOST; i++) /* the file's group is known only now */
-        if (stat_source(out, i, &source)) TRY(sdb__access_narrow(out->fd, out->path, &source));
-    return SDB_OK;
+    return sdb__query_narrow(query, out->fd, out->path); /* now it has a group */
 }
 
 static int is_output_interrupted(void *sql)
@@ -89,9 +82,10 @@ static int is_output_interrupted(void *sql)
     return atomic_load(&((sdb_sql *)sql)->watch.interrupted);
 }
 
-sdb_status sdb__output_open(struct output_file *out, sdb_sql *sql, const char *path,
+sdb_status sdb__output_open(struct output_file *out, const sdb_stmt *query, const char *path,
                             sdb_import_codec codec)
 {
+    sdb_sql *sql = query->sql;
     const sdb_s3_options options = {.size = sizeof options, .allocator = sql->allocator,
                                     .is_cancelled = is_output_interrupted, .context = sql};
     const bool is_stdout = strcmp(path, "/dev/stdout") == 0;
@@ -101,14 +95,14 @@ sdb_status sdb__output_open(struct output_file *out, sdb_sql *sql, const char *p
     if (sdb_s3_is_url(path)) return sdb_s3_writer_open(path, &options, &out->object);
     if (!*path || snprintf(out->path, sizeof out->path, "%s", path) >= (int)sizeof out->path)
         return FAIL(SDB_INVALID, "the file name is empty or too long");
-    if (stat(path, &existing) != 0) return create_temporary(out, NULL);
+    if (stat(path, &existing) != 0) return create_temporary(out, query, NULL);
     if (is_stdout || !S_ISREG(existing.st_mode)) {
         out->fd = is_stdout ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)
                             : sdb__fd_open(AT_FDCWD, path, O_WRONLY | O_NOCTTY, 0);
         return out->fd >= 0 ? SDB_OK : fail_output(out);
     }
     if (access(path, R_OK | W_OK) != 0 || !realpath(path, out->path)) return fail_output(out);
-    if (is_replaceable(path)) return create_temporary(out, &existing);
+    if (is_replaceable(path)) return create_temporary(out, query, &existing);
     return FAIL(SDB_INVALID, "COPY does not replace %.200s, which is a database or another binary "
                 "file", path);
 }

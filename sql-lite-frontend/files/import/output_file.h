@@ -20,8 +20,8 @@ struct output_file {
 };
 
 /* sdb__output_close follows, also after a failure. */
-SDB_MUST_USE sdb_status sdb__output_open(struct output_file *out, sdb_sql *sql, const char *path,
-                                         sdb_import_codec codec);
+SDB_MUST_USE sdb_status sdb__output_open(struct output_file *out, const sdb_stmt *query,
+                                         const char *path, sdb_import_codec codec);
 SDB_MUST_USE sdb_status sdb__output_write(void *output_file, const void *data, size_t size);
 /* Publishes the file if `status` is SDB_OK, and otherwise discards it. Returns the first error. */
 SDB_MUST_USE sdb_status sdb__output_close(struct output_file *out, sdb_status status);

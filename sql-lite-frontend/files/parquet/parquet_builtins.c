@@ -22,7 +22,7 @@ static sdb_status write_parquet_file(sdb_stmt *query, const char *path, const ch
     while (compression && ascii_casecmp(codecs[options.codec], compression) != 0)
         if (options.codec++ == SDB_PARQUET_BROTLI)
             return FAIL(SDB_INVALID, "COMPRESSION must be none, snappy, lz4, gzip, zstd or brotli");
-    status = sdb__output_open(&file, query->sql, path, SDB_IMPORT_UNCOMPRESSED);
+    status = sdb__output_open(&file, query, path, SDB_IMPORT_UNCOMPRESSED);
     if (status == SDB_OK)
         status = sdb__parquet_export(query, &options, sdb__output_write, &file, out_rows);
     return sdb__output_close(&file, status);

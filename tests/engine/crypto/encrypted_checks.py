@@ -135,7 +135,7 @@ def fill_every_kind():
     every_kind.add_shard_catalog(SDB, "all.sdb")
     sdb("all.sdb", "SELECT bucket_create('far', '{\"storage\": \"replicated\"}')",
         f"SELECT object_put('far', 'k', printf('%.900000c{MARKER}', 'x'))")
-    sdb("backup", "all.sdb", "backup.sdb")
+    sdb("backup", "all.sdb", "backup.sdb", "--partial")
     assert sdb("all.sdb", "SELECT substr(object_get('far', 'k'), -15)") == f"{MARKER}\n".encode()
     assert sdb("check", "all.sdb").startswith(b"sound")
     assert set(every_kind.items(SDB, "all.sdb")) == {

@@ -24,6 +24,12 @@ is "$(stat -c %a o.csv)" 664 "a replaced file keeps its permissions"
 (umask 077 && "$sdb" private.sdb "CREATE TABLE p AS SELECT 1")
 "$sdb" t.sdb "ATTACH 'private.sdb' AS a; COPY a.p TO 'p.csv'; COPY t TO 'o.csv'"
 is "$(stat -c %a p.csv o.csv | sort -u)" 600 "except for users who cannot read a database"
+"$sdb" t.sdb "COPY (SELECT * FROM 'p.csv') TO 'p1.csv'" \
+    "COPY (SELECT * FROM '[p].csv') TO 'p2.json'" \
+    ".once p3.txt" "SELECT * FROM 'p.csv'" "COPY t TO 'public.csv'" 2>/dev/null
+"$sdb" export t.sdb p4.csv --query "SELECT * FROM 'p.csv'" >/dev/null 2>&1
+is "$(stat -c %a p1.csv p2.json p3.txt p4.csv public.csv | xargs)" "600 600 600 600 644" \
+    "or a file that the query reads"
 
 printf 'p,q\nr,s\n' >words.csv
 printf 'b,a\nx,y\n' >named.csv

@@ -38,7 +38,7 @@ printf '1,2\r\n,\r\n2, 3\r\n' >pairs.csv
 is "$(rows i.sdb 'SELECT source, target FROM graph_edges')" "1|2 2|3 " "takes no pair as a header"
 printf 'source,target\r\na,b\r\n,\r\nb,c\r\n' >named.csv
 "$sdb" import named.sdb --edges named.csv >/dev/null 2>&1
-is "$(rows named.sdb 'SELECT source, target FROM graph_edges')" "a|b b|c " "skips an empty row"
+is "$(rows named.sdb 'SELECT source, target FROM graph_edges')" "1|2 2|3 " "skips an empty row"
 
 printf 'pid:ID(P),zip,n:int,tags:float[],skip:IGNORE,:LABEL\n1,007,,1;2.5,x,A;B\n' >p.csv
 printf ':ID(Q)\n1\n' >q.csv

@@ -25,12 +25,12 @@ def held_by(column):
     return [name for name in KINDS if REGISTERED[name][column] == "yes"]
 
 
-def assert_whole(file, column):
+def assert_whole(file, column, expected=None):
     names = held_by(column)
     listed, contents = every_kind.items(SDB, file), every_kind.contents(SDB, file, names)
     for name in names:
         assert sorted(listed.get(name, [])) == sorted(ITEMS[name]), (file, name, listed.get(name))
-        assert contents[name] == CONTENTS[name], (file, name)
+        assert contents[name] == (expected or CONTENTS)[name], (file, name)
     assert sdb("check", file)[0].startswith(b"sound")
 
 
@@ -73,26 +73,43 @@ def all_storage_has_a_kind():
     assert len(stored) >= 5 and all(name in claimed for name in stored), (stored, claimed)
 
 
+def copies_without_shards_or_drives_are_refused():
+    for file, lack in (("all.sdb", ""), ("local.sdb", "object-drives"), ("shards.sdb", "sharded")):
+        for command in (["backup", file, "no.sdb"], ["backup", file, "no.sdb", "--incremental"],
+                        ["backup", file, "no.sdb", "--clean"], ["export", file, "no.dump"],
+                        [file, ".backup no.sdb"], [file, ".save no.sdb"], [file, ".dump"],
+                        [file, ".dump --sqlite"], [file, "export no.dump"],
+                        [file, "VACUUM INTO 'no.sdb'"]):
+            text, refusal = sdb(*command, status=1)
+            assert f"would lack the {lack}" in refusal and "--partial" in refusal, refusal
+            assert not text and not list(pathlib.Path().glob("no.*")), command
+
+
 def backups_are_whole():
-    for number, command in enumerate([["backup", "all.sdb", "{}"], ["all.sdb", ".save {}"],
-                                      ["all.sdb", "VACUUM INTO '{}'"]]):
+    for number, command in enumerate([["backup", "all.sdb", "{}", "--partial"],
+                                      ["all.sdb", ".save --partial {}"],
+                                      ["all.sdb", ".backup --partial {}"],
+                                      ["backup", "all.sdb", "{}", "--clean", "--partial"]]):
         copy = f"backup{number}.sdb"
         assert_names_omissions(sdb(*(word.format(copy) for word in command))[1], "backup")
         assert_whole(copy, "backup")
+    assert "the snapshots" in sdb("alone.sdb", "VACUUM INTO 'vacuumed.sdb'")[1]
+    assert_whole("vacuumed.sdb", "backup", every_kind.contents(SDB, "alone.sdb"))
 
 
 def sqlite3_backup_is_whole_or_fails():
     sdb("online.sdb", "CREATE TABLE old(a); SELECT queue_create('old')", "put old key value")
     for _ in range(2):
-        subprocess.run([BACKUP, "local.sdb", "online.sdb"], check=True)
-        assert_whole("online.sdb", "dump")
-    refusal = every_kind.run(BACKUP, "all.sdb", "refused.sdb", status=1)[1]
-    assert 'would lack the sharded keyspace "bank"' in refusal, refusal
-    assert not every_kind.items(SDB, "refused.sdb")
+        subprocess.run([BACKUP, "alone.sdb", "online.sdb"], check=True)
+        assert_whole("online.sdb", "dump", every_kind.contents(SDB, "alone.sdb"))
+    for file, lack in (("shards.sdb", 'sharded keyspace "bank"'), ("local.sdb", "object-drives")):
+        refusal = every_kind.run(BACKUP, file, "refused.sdb", status=1)[1]
+        assert f"would lack the {lack}" in refusal, refusal
+        assert not every_kind.items(SDB, "refused.sdb")
 
 
 def sql_dump_is_whole():
-    text, notices = sdb("all.sdb", ".dump")
+    text, notices = sdb("all.sdb", ".dump --partial")
     assert_names_omissions(notices, "dump")
     assert sdb("text.sdb", stdin=text) == (b"", "")
     assert_whole("text.sdb", "dump")
@@ -109,7 +126,7 @@ def projection_is_defined_over_a_copy_of_its_tables():
 
 
 def binary_dump_is_whole():
-    assert_names_omissions(sdb("export", "all.sdb", "all.dump")[1], "dump")
+    assert_names_omissions(sdb("export", "all.sdb", "all.dump", "--partial")[1], "dump")
     sdb("import", "binary.sdb", "all.dump")
     assert_whole("binary.sdb", "dump")
     sdb("used.sdb", "SELECT queue_create('work'), queue_send('work', 'mine')")
@@ -121,7 +138,7 @@ def binary_dump_is_whole():
 
 
 def sqlite_export_names_what_it_lacks():
-    notices = sdb("export", "all.sdb", "all.db", status=None)[1]
+    notices = sdb("export", "all.sdb", "all.db", "--partial", status=None)[1]
     if "built without libsqlite3" in notices:
         return
     assert_names_omissions(notices, "sqlite")
@@ -138,7 +155,7 @@ def sync_and_keyspace_export_name_what_they_lack():
     assert sdb("kv", "get", "b.sdb", "packed", "key")[0] == b"value\n"
     with serve(SDB, "--no-auth", database="binary.sdb") as server:
         remote = sdb("sync", f"http://{server.address}", "c.sdb", "redis")[1]
-        shared = sdb("binary.sdb", ".dump")[0]
+        shared = sdb("binary.sdb", ".dump --partial")[0]
     assert b"restore_keyspace='2,3,2,7,0,packed'" in shared
     for notices in (remote, sdb("sync", "a.sdb", "b.sdb", "redis")[1],
                     sdb("export", "a.sdb", "redis", "redis.jsonl")[1]):
@@ -198,8 +215,12 @@ def each_kind_is_dropped_or_refused():
 every_kind.build(SDB, "local.sdb")
 shutil.copy("local.sdb", "all.sdb")
 every_kind.add_shard_catalog(SDB, "all.sdb")
+shutil.copy("local.sdb", "alone.sdb")
+sdb("kv", "del", "alone.sdb", "sdb/objects", "D")  # the list of drives
+every_kind.add_shard_catalog(SDB, "shards.sdb")
 ITEMS, CONTENTS = every_kind.items(SDB, "all.sdb"), every_kind.contents(SDB, "all.sdb")
-for test in (every_kind_is_covered_and_documented, all_storage_has_a_kind, backups_are_whole,
+for test in (every_kind_is_covered_and_documented, all_storage_has_a_kind,
+             copies_without_shards_or_drives_are_refused, backups_are_whole,
              sqlite3_backup_is_whole_or_fails, sql_dump_is_whole,
              projection_is_defined_over_a_copy_of_its_tables, binary_dump_is_whole,
              sqlite_export_names_what_it_lacks, sync_and_keyspace_export_name_what_they_lack,

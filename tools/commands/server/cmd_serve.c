@@ -191,6 +191,7 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     /* The server syncs before it replies, so no commit of its own needs to wait for the disk. */
     tool->options.durability = SDB_DURABILITY_NONE;
     if (args_given(args, "become-owner")) tool->options.flags |= SDB_OPEN_BECOME_OWNER;
+    tool->copied_from = config_text(config, "replica.of");
     if (!done) done = archive_prepare_open(tool, args->operand[0].text, config);
     if (!done) done = tool_open(tool, args->operand[0].text, TOOL_MAKE, &db);
     if (done) return done;

@@ -109,7 +109,7 @@ def backup_without_shards(sdb: str) -> None:
     with Cluster(sdb, size=1) as old:
         expect(200, old.nodes, "PUT", "/v1/shards/keyspaces/users", {"groups": 2})
         expect(204, old.nodes, "PUT", "/v1/kv/users/ada", b"1")
-        run_sdb(old, "backup", "node1.sdb", "new1.sdb")
+        run_sdb(old, "backup", "node1.sdb", "new1.sdb", "--partial")
     run_sdb(old, "replica", "detach", "new1.sdb")
     with found_cluster(old, "new", 1) as cluster:
         node = cluster.nodes[0]

@@ -209,8 +209,8 @@ def check_bank(cluster, rounds):
 
 
 def check_backup(node):
-    result = subprocess.run([SDB, "backup", f"{node.name}.sdb", "backup.sdb"], text=True,
-                            timeout=120, capture_output=True)
+    result = subprocess.run([SDB, "backup", f"{node.name}.sdb", "backup.sdb", "--partial"],
+                            text=True, timeout=120, capture_output=True)
     assert result.returncode == 0, result
     for name in ("hash", "range", "directory"):
         assert f'does not include the sharded keyspace "{name}"' in result.stderr, result

@@ -65,6 +65,15 @@ def until(condition):
         time.sleep(0.02)
 
 
+def check_privacy():
+    os.umask(0o022)
+    primary = start("a.sdb")
+    primary.sql("CREATE TABLE t AS SELECT 1")
+    caught_up(start_replica("b.sdb", primary), primary)
+    modes = {path: os.stat(path).st_mode & 0o777 for path in ("a.sdb", "b.sdb", "b.sdb-wal")}
+    assert modes == {"a.sdb": 0o644, "b.sdb": 0o600, "b.sdb-wal": 0o700}, modes
+
+
 def caught_up(replica, primary):
     def is_level():
         own, goal = status(replica), status(primary)

@@ -11,6 +11,7 @@ check()
 
 if [ -x /usr/bin/python3 ]; then
     check follow "a replica copies, streams and resumes"
+    check privacy "only its owner can read a new replica"
     check modes "sync and semi-sync wait for replicas"
     check switchover "promoting beside a running primary loses nothing"
     check failover "an old primary is fenced when it returns, and its extra commits are kept"

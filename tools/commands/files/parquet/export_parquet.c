@@ -76,7 +76,7 @@ static int write_parquet(const struct tool *tool, const struct args *args, sdb_s
     uint64_t rows = 0;
     sdb_status status;
     double seconds;
-    int done = target_open(&out.target, tool, path, args_has(args, OPTION_FORCE));
+    int done = target_open_for(&out.target, tool, path, args_has(args, OPTION_FORCE), stmt);
 
     if (done) return done;
     if (out.target.file && isatty(fileno(out.target.file)))
