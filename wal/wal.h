@@ -101,7 +101,7 @@ SDB_MUST_USE sdb_status sdb__wal_begin(const struct wal_options *options, struct
 /*
  * Appends a body (the pieces in order; at least one byte) to the log's buffer, writing the buffer
  * out as it fills. *out_end is the LSN behind it. SDB_FULL, SDB_NOMEM: the body was not appended,
- * and the log is as good as before.
+ * and the log is as good as before. SDB_NOTFOUND: it was not appended, because the log is missing.
  */
 SDB_MUST_USE sdb_status sdb__wal_append(struct wal *wal, const struct wal_piece *pieces,
                                         size_t count, uint64_t *out_end);
@@ -142,6 +142,16 @@ uint64_t sdb__wal_durable(struct wal *wal); /* everything before it is durable *
  * take, and then its failure is the answer. One thread at a time.
  */
 SDB_MUST_USE sdb_status sdb__wal_trim(struct wal *wal, uint64_t lsn);
+
+/*
+ * These look for a deletion by another program, with one system call each: of the segment that is
+ * being written, and of the one that holds `lsn`. The second also notices a move. The caller is the
+ * thread that may append.
+ */
+void sdb__wal_check_current(struct wal *wal);
+void sdb__wal_check_start(struct wal *wal, uint64_t lsn);
+/* True from when a check, or the making of a segment, has missed a file. NULL is allowed. */
+bool sdb__wal_is_missing(const struct wal *wal);
 
 /* Frees the handle. What was not flushed is lost; the files stay. NULL is allowed. */
 void sdb__wal_close(struct wal *wal);

@@ -68,6 +68,7 @@ static sdb_status add_segment_locked(struct wal *wal, uint64_t coming)
     wal->making = true;
     pthread_mutex_unlock(&wal->mutex);
     status = sdb__wal_segment_make(wal, tail->number + 1, wal_segment_end(tail), coming, &segment);
+    if (status == SDB_NOTFOUND) sdb__wal_note_missing(wal);
     pthread_mutex_lock(&wal->mutex);
     wal->making = false;
     pthread_cond_broadcast(&wal->changed);
@@ -78,7 +79,7 @@ static sdb_status add_segment_locked(struct wal *wal, uint64_t coming)
         wal->stats.segments++;
         atomic_store_explicit(&wal->wants_segment, lacks_segment_locked(wal),
                               memory_order_relaxed);
-    } else if (status != SDB_FULL && status != SDB_NOMEM) {
+    } else if (status != SDB_FULL && status != SDB_NOMEM && !sdb__wal_is_missing(wal)) {
         sdb__wal_group_die_locked(wal);
         status = sdb__wal_group_alive_locked(wal);
     }

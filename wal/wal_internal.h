@@ -119,6 +119,7 @@ struct wal {
     bool syncing;
     bool making; /* a segment */
     _Atomic bool dead;
+    _Atomic bool is_missing; /* wal_missing.c */
     char reason[512]; /* why it is dead */
     int reason_errno;
     /* somebody flushes without syncing: records go to the map where they can */
@@ -225,6 +226,10 @@ uint8_t *sdb__wal_map_locked(struct wal *wal, size_t offset, size_t size);
 /* Fetches the next window; by one thread, not the appender's. */
 void sdb__wal_map_prepare(struct wal *wal);
 void sdb__wal_map_done(struct wal *wal);
+
+/* ---- wal_missing.c ------------------------------------------------------------------------- */
+
+void sdb__wal_note_missing(struct wal *wal);
 
 /* ---- wal_archive.c ------------------------------------------------------------------------- */
 

@@ -106,6 +106,13 @@ bool sdb__io_is_displaced(const struct io_file *file)
     return target == PATH_OTHER_FILE;
 }
 
+bool sdb__io_is_absent(struct io *io, const char *path)
+{
+    static const struct stat no_file;
+
+    return find_target(sdb__posix_name(io, path), &no_file) == PATH_NO_FILE;
+}
+
 struct file_state sdb__io_file_state(const struct io_file *file)
 {
     const uint64_t truncations = atomic_load(&file->truncations);

@@ -16,6 +16,8 @@ void sdb__io_track_size(struct io_file *file);
 struct file_state sdb__io_file_state(const struct io_file *file);
 /* Whether another file has its path. Any thread may call it. */
 bool sdb__io_is_displaced(const struct io_file *file);
+/* Whether no file has this path. What the system does not tell counts as present. */
+bool sdb__io_is_absent(struct io *io, const char *path);
 /*
  * Reads IO_BLOCK bytes from the file itself and not from its overlay, without counting them. What
  * is beyond the end reads as zeros. False if the read fails. `out` must be aligned for direct I/O.

@@ -94,13 +94,14 @@ void sdb__pager_check_path(struct pager *p)
     p->watch.last_commit_ns = sdb__clock_now_ns();
 }
 
-void sdb__pager_check_links_after_pause(struct pager *p)
+void sdb__pager_check_links_after_pause(struct pager *p, void (*also)(void *), void *context)
 {
     if (!atomic_load(&p->watch.is_on)) return;
     uint64_t now_ns = sdb__clock_now_ns();
 
     if (now_ns - p->watch.last_commit_ns >= PAUSE_NS) {
         atomic_store(&p->watch.is_deleted, sdb__io_file_state(p->options.file).is_deleted);
+        also(context);
         now_ns = sdb__clock_now_ns(); /* or a slow system call would count as the next pause */
     }
     p->watch.last_commit_ns = now_ns;

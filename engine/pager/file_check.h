@@ -33,8 +33,11 @@ SDB_MUST_USE sdb_status sdb__pager_check_file(struct pager *pager);
 SDB_MUST_USE sdb_status sdb__pager_check_file_if_due(struct pager *pager);
 /* Looks for another file at the path. Calls of this and of the next must not overlap. */
 void sdb__pager_check_path(struct pager *pager);
-/* Looks for a deletion, with one system call, unless the last call was less than 20 us ago. */
-void sdb__pager_check_links_after_pause(struct pager *pager);
+/*
+ * Looks for a deletion, with one system call, unless the last call was less than 20 us ago. Calls
+ * `also` whenever it looks.
+ */
+void sdb__pager_check_links_after_pause(struct pager *pager, void (*also)(void *), void *context);
 /* Whether the last checks have found the file deleted, or another file at its path. */
 bool sdb__pager_has_lost_path(const struct pager *pager);
 

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "index/kv/core/database.h"
 #include "tests/safety/safety_fixture.h"
 
 /* What the handle is when the file changes. */
@@ -283,6 +284,95 @@ START_TEST(a_damaged_superblock_is_not_taken_for_an_overwrite)
 }
 END_TEST
 
+#define FIRST_SEGMENT "a.sdb-wal/0000000000000001.log"
+
+static void delete_log(void)
+{
+    SYSTEM_OK(unlink(FIRST_SEGMENT) | rmdir("a.sdb-wal"));
+}
+
+START_TEST(a_deleted_log_takes_no_commit_and_the_file_keeps_the_earlier_ones)
+{
+    static const sdb_durability levels[] = {SDB_DURABILITY_FULL, SDB_DURABILITY_GROUP,
+                                            SDB_DURABILITY_NONE};
+    sdb_db *db = open_as(WRITER, false);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+    sdb_txn_set_durability(txn, levels[_i]);
+    OK(sdb_put(txn, keyspace, TEXT("a"), TEXT("lost")));
+    delete_log();
+    sdb__clock_sleep_ns(50000); /* commits that do not sync look only after a pause */
+    SAYS(sdb_txn_commit(txn), SDB_READONLY, "a.sdb-wal was deleted");
+    SAYS(sdb_put(NULL, keyspace, TEXT("a"), TEXT("lost")), SDB_READONLY, "a.sdb-wal was deleted");
+    kv_expect(keyspace, "a", "new");
+    OK(sdb_checkpoint(db));
+    safety_crash(db);
+    safety_expect("a.sdb", "a", "new");
+}
+END_TEST
+
+START_TEST(a_database_without_its_log_is_writable_after_a_close)
+{
+    static const enum role roles[] = {WRITER, LAZY_WRITER, GUEST};
+    sdb_db *db = open_as(roles[_i / 2], false);
+
+    if (_i % 2) SYSTEM_OK(rename("a.sdb-wal", "moved"));
+    else delete_log();
+    sdb__clock_sleep_ns(2 * SDB_MS_NS);
+    SAYS(sdb_put(NULL, kv_keyspace(db, "k"), TEXT("a"), TEXT("lost")), SDB_READONLY,
+         "deleted or moved");
+    OK(sdb_close(db));
+    OK(sdb_close(owner));
+    db = safety_open("a.sdb", 0);
+    safety_put(db, "b", "later");
+    safety_crash(db);
+    safety_expect("a.sdb", "a", "new");
+    safety_expect("a.sdb", "b", "later");
+}
+END_TEST
+
+START_TEST(a_deleted_old_segment_is_noticed)
+{
+    static const char value[WAL_SEGMENT_LEAST];
+    sdb_db *db = open_as(WRITER, false);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+
+    OK(sdb_put(NULL, keyspace, TEXT("large"), (sdb_slice){value, sizeof value}));
+    SYSTEM_OK(unlink(FIRST_SEGMENT));
+    sdb__clock_sleep_ns(2 * SDB_MS_NS);
+    SAYS(sdb_put(NULL, keyspace, TEXT("a"), TEXT("lost")), SDB_READONLY, "a.sdb-wal was deleted");
+    safety_crash(db);
+    safety_expect("a.sdb", "a", "new");
+}
+END_TEST
+
+START_TEST(a_segment_that_cannot_be_made_in_a_deleted_log_leaves_the_handle_alive)
+{
+    sdb_db *db = open_as(WRITER, false);
+
+    delete_log();
+    ck_assert_int_eq(sdb__wal_prepare(db->wal), SDB_NOTFOUND);
+    kv_expect(kv_keyspace(db, "k"), "a", "new");
+    OK(sdb_close(db));
+    safety_expect("a.sdb", "a", "new");
+}
+END_TEST
+
+START_TEST(a_close_that_cannot_archive_a_deleted_log_keeps_its_commits)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_db *db;
+
+    options.log_archive = "archive";
+    OK(sdb_open("a.sdb", &options, &db));
+    safety_put(db, "a", "new");
+    delete_log();
+    ck_assert_int_ne(sdb_close(db), SDB_OK);
+    safety_expect("a.sdb", "a", "new");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("changed file");
@@ -303,5 +393,11 @@ int main(void)
                         6);
     tcase_add_loop_test(tests, a_renamed_file_keeps_its_commits, 0, ROLES);
     tcase_add_loop_test(tests, a_damaged_superblock_is_not_taken_for_an_overwrite, 0, 2);
+    tcase_add_loop_test(tests, a_deleted_log_takes_no_commit_and_the_file_keeps_the_earlier_ones, 0,
+                        3);
+    tcase_add_loop_test(tests, a_database_without_its_log_is_writable_after_a_close, 0, 6);
+    tcase_add_test(tests, a_deleted_old_segment_is_noticed);
+    tcase_add_test(tests, a_segment_that_cannot_be_made_in_a_deleted_log_leaves_the_handle_alive);
+    tcase_add_test(tests, a_close_that_cannot_archive_a_deleted_log_keeps_its_commits);
     return kv_main(suite);
 }

@@ -163,9 +163,21 @@ static sdb_status check_contents(sdb_db *db)
                                        : sdb__pager_check_file(db->pager);
 }
 
+static void check_current_segment(void *context)
+{
+    sdb_db *db = context;
+    struct wal *wal = atomic_load(&db->wal);
+
+    if (wal) sdb__wal_check_current(wal);
+}
+
 static APART sdb_status check_file_and_archive(sdb_db *db)
 {
+    struct wal *wal = atomic_load(&db->wal);
+
     TRY(check_contents(db));
+    if (wal) sdb__wal_check_start(wal, atomic_load(&db->checkpoint_lsn));
+    check_current_segment(db);
     sdb__pager_check_path(db->pager);
     TRY(sdb__log_archive_check_shipper(db));
     db->file_checked_ms = db->commit_ms;
@@ -173,16 +185,20 @@ static APART sdb_status check_file_and_archive(sdb_db *db)
 }
 
 /*
- * A later open of the path would not find a commit in a file that has been overwritten, replaced or
- * deleted. Commits in quick succession share one check, so that they need no system call.
+ * A later open of the path would not find a commit in a file or a log that has been overwritten,
+ * replaced or deleted. Commits in quick succession share one check, and so need no system call.
  */
 static sdb_status check_destination(sdb_db *db, bool is_full)
 {
     if (db->commit_ms != db->file_checked_ms) TRY(check_file_and_archive(db));
-    else if (!is_full || sdb__io_is_direct(db->file)) sdb__pager_check_links_after_pause(db->pager);
-    if (!sdb__pager_has_lost_path(db->pager)) return SDB_OK;
-    return FAIL(SDB_READONLY, "%s was deleted or replaced while it was open: read the data that "
-                "you still need from this handle, and open the path again", db->path);
+    else if (is_full && !sdb__io_is_direct(db->file)) check_current_segment(db);
+    else sdb__pager_check_links_after_pause(db->pager, check_current_segment, db);
+    if (sdb__pager_has_lost_path(db->pager))
+        return FAIL(SDB_READONLY, "%s was deleted or replaced while it was open: read the data "
+                    "that you still need from this handle, and open the path again", db->path);
+    if (!sdb__wal_is_missing(atomic_load(&db->wal))) return SDB_OK;
+    return FAIL(SDB_READONLY, "the log %s was deleted or moved while it was in use: close the "
+                "database, which keeps the earlier commits, and open it again", db->wal_folder);
 }
 
 /* ---- admit -------------------------------------------------------------------------------- */
@@ -656,6 +672,8 @@ static sdb_status lock_and_run(struct pipeline *p, struct room_claim *claim)
 static APART sdb_status fail_commit(sdb_db *db, sdb_status status)
 {
     if (status == SDB_FULL) sdb__disk_room_reclaim(db); /* for the blocks of its large values */
+    if (status == SDB_READONLY && sdb__wal_is_missing(atomic_load(&db->wal)))
+        TRY(sdb__db_checkpoint(db, false)); /* the earlier commits are only in memory */
     return status == SDB_IO ? sdb__db_kill(db, status) : status;
 }
 

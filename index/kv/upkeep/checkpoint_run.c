@@ -162,7 +162,7 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
                                  bool *out_log_was_optional, bool *out_is_stored)
 {
     struct superblock state;
-    bool last = kind == CHECKPOINT_LAST, named = name != NULL, is_needed, has_readers;
+    bool last = kind == CHECKPOINT_LAST, named = name != NULL, is_needed, has_readers, ends_log;
     struct snapshot cut;
     struct wal *wal;
     sdb_status status;
@@ -178,7 +178,9 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
     *out_log_was_optional = db->log_is_optional;
     status = sdb__db_alive(db);
     if (status == SDB_OK) sdb__prepared_checkpoint(db, kind != CHECKPOINT_BACKGROUND, &state);
-    is_needed = db->changed || named || (last && state.log_id);
+    /* No commit follows once the log is missing, so the file must open without it. */
+    ends_log = last || sdb__wal_is_missing(atomic_load(&db->wal));
+    is_needed = db->changed || named || (ends_log && state.log_id);
     if (status == SDB_OK && is_needed) status = db_set_log_optional(db, false);
     if (status != SDB_OK || !is_needed) {
         (void)pthread_mutex_unlock(&db->commit_lock);
@@ -190,7 +192,7 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
     wal = atomic_load(&db->wal);
     state.lsn = wal ? sdb__wal_end(wal) : db->lsn;
     state.commit = db->last_commit + MUTANT(checkpoint_claims_one_commit_more);
-    state.log_id = last ? 0 : db->log_id;
+    state.log_id = ends_log ? 0 : db->log_id;
     state.history = wal && state.lsn > db->log_first ? db->log_id : db->history;
     state.catalog_root = db->catalog.root;
     has_readers = sdb__share_cut(db, &cut);
@@ -200,7 +202,8 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
     if (status != SDB_OK) return sdb__db_kill(db, SDB_IO);
     status = write_cut(db, kind, name, &state);
     if (status == SDB_OK) {
-        const bool writes_both = last || (db->is_unlogged && !MUTANT(unlogged_single_superblock));
+        const bool writes_both =
+            ends_log || (db->is_unlogged && !MUTANT(unlogged_single_superblock));
 
         status = sdb__pager_checkpoint_finish(db->pager, &state, writes_both);
         if (status == SDB_IO) return sdb__db_kill(db, status);
@@ -213,8 +216,8 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
     }
     *out_is_stored = true;
     atomic_store(&db->checkpoint_lsn, state.lsn);
-    if (last && wal) db->lsn = state.lsn;
-    if (wal && !last) status = give_up_log(db, kind);
+    if (ends_log && wal) db->lsn = state.lsn;
+    if (wal && !ends_log) status = give_up_log(db, kind);
     if (status == SDB_OK && !last && !(db->options.flags & SDB_OPEN_KEEP_SPACE))
         status = sdb__pager_give_back(db->pager, GIVE_BACK_MOST);
     /* it is there, or gone: what failed since fails again */
