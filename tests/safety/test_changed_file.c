@@ -364,7 +364,7 @@ START_TEST(a_close_that_cannot_archive_a_deleted_log_keeps_its_commits)
     sdb_options options = SDB_OPTIONS_INIT;
     sdb_db *db;
 
-    options.log_archive = "archive";
+    options.archive_folder = "archive";
     OK(sdb_open("a.sdb", &options, &db));
     safety_put(db, "a", "new");
     delete_log();
