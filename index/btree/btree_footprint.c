@@ -112,12 +112,27 @@ static size_t reusable_bytes(struct node leaf, unsigned slot, const struct cell_
     return cell_size(change) - (change->payload_bytes - old_bytes);
 }
 
-static void change_leaf(struct touched_tree *tree, struct touched_page *page, struct node leaf,
+static void count_freed(struct btree_footprint *f, struct node leaf, unsigned slot,
+                        const struct cell_change *change)
+{
+    enum node_kind kind;
+    struct bytes payload = node_payload(leaf, slot, &kind);
+
+    if (change->kind != FOOTPRINT_DELETE && change->kind != FOOTPRINT_PUT) return;
+    (void)node_take_expiry(&kind, &payload);
+    f->deleted_keys += change->kind == FOOTPRINT_DELETE;
+    f->freed_bytes +=
+        change->key.size + (kind == NODE_EXTENT ? get_u64(payload.data + 8) : payload.size);
+}
+
+static void change_leaf(struct btree_footprint *f, struct touched_tree *tree,
+                        struct touched_page *page, struct node leaf,
                         const struct cell_change *change)
 {
     bool is_found;
     const unsigned slot = sdb__node_search(leaf, change->key, &is_found);
 
+    if (is_found) count_freed(f, leaf, slot, change);
     if (node_is_last(leaf) && slot == node_count(leaf)) {
         change_beyond_end(tree, change);
         page->may_split |= change->kind != FOOTPRINT_DELETE &&
@@ -152,7 +167,7 @@ static sdb_status touch_path(struct btree_footprint *f, const struct btree *tree
 
         touched->room = sdb__node_room(node);
         if (node_level(node) == 0) {
-            change_leaf(touched_tree, touched, node, change);
+            change_leaf(f, touched_tree, touched, node, change);
             id = PAGE_NONE;
         } else {
             const unsigned slot = sdb__node_route(node, change->key, false);

@@ -21,6 +21,8 @@ struct btree_footprint {
     sdb_table *pages, *trees; /* by id */
     struct arena arena;
     uint64_t layer_pages;
+    uint64_t deleted_keys; /* that a tree has */
+    uint64_t freed_bytes;  /* of the keys and values that are deleted or replaced */
 };
 
 struct footprint_bytes {

@@ -520,6 +520,18 @@ static sdb_status rollback_to(struct sdb_sql *sql, const char *name)
     return status;
 }
 
+/* On a full disk, the data models may find room to merge only after the file has been repacked. */
+static sdb_status vacuum_database(struct sdb_sql *sql, int database)
+{
+    sdb_status status = sdb__kinds_vacuum(sql, database);
+
+    if (status == SDB_FULL) {
+        TRY(sdb__secure_delete_vacuum(sql, database, NULL, NULL));
+        status = sdb__kinds_vacuum(sql, database);
+    }
+    return status == SDB_OK ? sdb__secure_delete_vacuum(sql, database, NULL, NULL) : status;
+}
+
 static sdb_status vacuum(struct sdb_sql *sql, const char *name)
 {
     if (session_is_open(sql))
@@ -528,8 +540,7 @@ static sdb_status vacuum(struct sdb_sql *sql, const char *name)
         if (!d->name || sdb__name_compare(d->name, name) != 0) continue;
         TRY(sdb__database_may_write(d));
         if (!d->db) return SDB_OK; /* temp may not be there yet */
-        TRY(sdb__kinds_vacuum(sql, (int)(d - sql->databases)));
-        return sdb__secure_delete_vacuum(sql, (int)(d - sql->databases), NULL, NULL);
+        return vacuum_database(sql, (int)(d - sql->databases));
     }
     return FAIL(SDB_INVALID, "unknown database %s", name);
 }

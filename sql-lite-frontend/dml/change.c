@@ -13,6 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/row_deletion.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/method_write.h"
 #include "sql-lite-frontend/legacy/dml/outdated_write.h"
@@ -627,7 +628,12 @@ static sdb_status run_all(struct changer *changer, struct rowlist *returned)
     TRY(sdb__change_begin(changer));
     if (run->sql->bulk && sdb__bulk_is_for(run->sql->bulk, changer))
         return sdb__bulk_run(run->sql->bulk, changer);
-    if (changer->is_all) return delete_all(changer);
+    if (changer->is_all) {
+        const sdb_status status = sdb__references_need_rows(changer->writer->references);
+
+        if (status != SDB_OK) return status == SDB_END ? delete_all(changer) : status;
+        changer->has_begun_row = false;
+    }
     if (changer->only_row) return run_lookup(changer, returned);
     return changer->is_direct ? run_direct(changer, returned) : run_kept(changer, returned);
 }
@@ -651,6 +657,8 @@ sdb_status sdb__change_run(struct changer *changer, struct rowlist *returned)
     const int64_t added = growth(changer);
 
     if (status == SDB_OK && added) sdb__uncommitted_add(run->sql, changer->writer->table, added);
+    if (status == SDB_OK && (added < 0 || changer->is_all))
+        sdb__txn_note_row_deletion(table_txn(run, changer->writer->table));
     return status;
 }
 

@@ -153,13 +153,18 @@ sdb_status sdb__link_find_parent(struct sdb_sql *sql, const struct link *link, s
     return sdb__nested_step(sql, *query);
 }
 
-void sdb__link_write_is_orphan(struct sql_text *t, const struct link *link)
+static void write_has_key(struct sql_text *t, const struct link *link)
 {
     for (unsigned i = 0; i < link->reference->count; i++) {
         sdb__text_add(t, i ? " AND c." : "c.");
         sdb__text_name(t, link_child_column(link, i)->name);
         sdb__text_add(t, " IS NOT NULL");
     }
+}
+
+void sdb__link_write_is_orphan(struct sql_text *t, const struct link *link)
+{
+    write_has_key(t, link);
     if (!link->has_parent_columns) return;
     sdb__text_add(t, " AND NOT EXISTS (");
     write_parent_source(t, link);
@@ -182,13 +187,24 @@ void sdb__link_write_is_orphan(struct sql_text *t, const struct link *link)
     sdb__text_add(t, ")");
 }
 
-sdb_status sdb__link_find_orphan(struct sdb_sql *sql, const struct link *link)
+static sdb_status find_child_row(struct sdb_sql *sql, const struct link *link,
+                                 void (*write_condition)(struct sql_text *, const struct link *))
 {
     struct sql_text t = {.allocator = sql->allocator};
 
     sdb__text_add(&t, "SELECT 1 FROM ");
     sdb__text_table(&t, link->child);
     sdb__text_add(&t, " AS c WHERE ");
-    sdb__link_write_is_orphan(&t, link);
+    write_condition(&t, link);
     return sdb__nested_run(sql, &t);
+}
+
+sdb_status sdb__link_find_orphan(struct sdb_sql *sql, const struct link *link)
+{
+    return find_child_row(sql, link, sdb__link_write_is_orphan);
+}
+
+sdb_status sdb__link_find_any_key(struct sdb_sql *sql, const struct link *link)
+{
+    return find_child_row(sql, link, write_has_key);
 }

@@ -57,5 +57,7 @@ SDB_MUST_USE sdb_status sdb__link_find_parent(struct sdb_sql *sql, const struct 
                                               sdb_stmt **query, const struct value *key);
 /* SDB_OK if any row of the child is an orphan, SDB_END if none is. It scans the child. */
 SDB_MUST_USE sdb_status sdb__link_find_orphan(struct sdb_sql *sql, const struct link *link);
+/* SDB_OK if any row of the child has a key without a NULL, SDB_END if none has. */
+SDB_MUST_USE sdb_status sdb__link_find_any_key(struct sdb_sql *sql, const struct link *link);
 
 #endif

@@ -603,7 +603,7 @@ static bool may_clear_table(const struct planner *planner, const struct changer 
 {
     return c->kind == STATEMENT_DELETE && !c->is_view && !change->where && !change->limit &&
            !change->from.count && !change->is_merge_action && !c->returning && !c->triggers &&
-           !c->writer->references && !planner->run->sql->hooks.before_row && !c->writer->views &&
+           !planner->run->sql->hooks.before_row && !c->writer->views &&
            sdb__method_can_clear(planner->run->sql, c->writer->table);
 }
 

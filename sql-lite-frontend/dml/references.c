@@ -208,6 +208,23 @@ sdb_status sdb__references_note(struct references *references, const struct valu
     return status;
 }
 
+sdb_status sdb__references_need_rows(const struct references *references)
+{
+    /* With foreign keys, SQLite reports each row to the update hook. */
+    if (references && references->run->sql->hooks.row) return SDB_OK;
+    for (const struct references *r = references; r; r = r->next) {
+        const struct link *l = &r->link;
+
+        if (r->of_child) continue;
+        if (l->is_mismatch) return SDB_OK;
+        if (l->child == l->parent && l->reference->actions.on_delete == ACTION_NONE) continue;
+        const sdb_status status = sdb__link_find_any_key(r->run->sql, l);
+
+        if (status != SDB_END) return status;
+    }
+    return SDB_END;
+}
+
 /* ---- planning ----------------------------------------------------------------------------- */
 
 /* Whether an UPDATE of `targets` may change a column, which may be ROWID. */

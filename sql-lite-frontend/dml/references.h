@@ -24,6 +24,11 @@ SDB_MUST_USE sdb_status sdb__references_plan(struct planner *planner, const stru
 /* A row has changed, come (old NULL) or gone (row NULL): values of all columns. */
 SDB_MUST_USE sdb_status sdb__references_note(struct references *references,
                                              const struct value *old, const struct value *row);
+/*
+ * For a DELETE of all rows. SDB_END: the table may be emptied at once, because no child row can be
+ * affected. SDB_OK: each row must be noted. `references` may be NULL.
+ */
+SDB_MUST_USE sdb_status sdb__references_need_rows(const struct references *references);
 /* The plan of an ON DELETE or ON UPDATE action, with the steps of its triggers. */
 struct planned_action {
     const struct reference *reference;

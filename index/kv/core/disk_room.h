@@ -30,8 +30,8 @@
 enum room_level {
     ROOM_DROP,    /* drops or empties keyspaces; leaves room for one more checkpoint */
     ROOM_REWRITE, /* compaction, vacuum and erasure, which give back what they take */
-    ROOM_DELETE,  /* deletes more keys than it puts; also leaves room for a compaction */
-    ROOM_MIXED,   /* deletes some */
+    ROOM_DELETE,  /* deletes much more than it puts; also leaves room for a compaction */
+    ROOM_MIXED,   /* deletes some keys, or marks rows as deleted */
     ROOM_ADD
 };
 

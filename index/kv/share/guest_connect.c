@@ -486,6 +486,7 @@ static sdb_status open_first_channel(struct lane *lane, struct welcome *welcome)
     welcome->code = WELCOME_AGAIN;
     lane->link.version = PROTOCOL_VERSION;
     status = open_channel(lane, HELLO_OPEN, welcome);
+    lane->link.ticket->has_old_owner = welcome->code == WELCOME_VERSION;
     if (welcome->code != WELCOME_VERSION) return status;
     lane->link.version = PROTOCOL_VERSION_PREVIOUS;
     TRY(open_channel(lane, HELLO_OPEN, welcome));

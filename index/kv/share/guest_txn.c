@@ -245,8 +245,10 @@ static void put_commit(struct wire_out *out, const struct sent_commit *c)
 {
     const struct read_set *reads = &c->txn->reads, *guards = reads->guards;
     const struct phase_request *phase = c->with->phase;
+    const bool deletes_rows = c->txn->writes.deletes_rows && !c->txn->remote.ticket->has_old_owner;
 
     sdb__wire_put(out, (c->with->confirm ? COMMIT_PREPARES : 0u) |
+                           (deletes_rows ? COMMIT_DELETES_ROWS : 0u) |
                            (phase ? COMMIT_IS_PHASE : 0u) |
                            (commit_ends_turns(c->txn->db) ? 0u : COMMIT_KEEPS_LOCK) |
                            (reads->active ? COMMIT_TRACKS_RANGES : 0u) |

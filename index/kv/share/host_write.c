@@ -255,6 +255,7 @@ static sdb_status take_commit(struct guest_commit *c)
     }
     TRY(take_reads(r, c->flags));
     TRY(sdb__serve_write(r));
+    txn->writes.deletes_rows = c->flags & COMMIT_DELETES_ROWS;
     if (c->flags & COMMIT_IS_PHASE) {
         if (step || (c->phase.phase == PHASE_PREPARE ? !txn->has_snapshot
                                                      : txn->has_snapshot || txn->writes.count))

@@ -26,6 +26,7 @@ struct ticket {
     struct session *local; /* not NULL: the session is in this process */
     sdb_db *engine;        /* outdated, and closed with the ticket; or NULL */
     bool is_reader;        /* its engine only reads, and so serves its transactions to their end */
+    bool has_old_owner; /* the session speaks PROTOCOL_VERSION_PREVIOUS */
 };
 
 /* Where a session is. */

@@ -73,7 +73,8 @@ enum {
     COMMIT_GUARDS_ALL = 32,
     COMMIT_IS_PHASE = 64, /* of a prepared transaction */
     COMMIT_KEEPS_LOCK = 128,
-    COMMIT_FLAGS = 255
+    COMMIT_DELETES_ROWS = 256, /* from version 17 */
+    COMMIT_FLAGS = 511
 };
 enum { SCAN_HAS_KEY = 1, SCAN_HAS_LIMIT = 2, SCAN_WITH_VALUES = 4, SCAN_OMITS_LARGE = 8 };
 

@@ -26,6 +26,7 @@ enum {
     LSM_PAYLOAD_BYTES = 14,    /* beside a value in a memtable, at most */
     SEAL_SHARE = 32,           /* of an encrypted large value, at most */
     SPILL_WASTE_SHARE = 8,     /* of its freed blocks, which may be too scattered for pages */
+    STEP_GROWTH_SHARE = 8,     /* a step that adds less to what it replaces is a compaction */
     CUT_PAGES = 8,             /* at the two edges of a range, in one tree */
     DROP_PAGES = 2             /* the root, and the catalog */
 };
@@ -51,7 +52,9 @@ static sdb_status each_op(void *source, op_visit_fn visit, void *context)
 
 struct census {
     sdb_db *db;
-    uint64_t drops, deletions, puts, put_bytes;
+    uint64_t drops, ranges, deletions, puts, put_bytes;
+    uint64_t btree_deletions; /* of `deletions`; locks are among them, and delete nothing */
+    uint64_t freed_bytes;     /* at least */
 };
 
 /* SQL drops a table by deleting its entry in the schema. The keyspaces go in later commits. */
@@ -65,7 +68,10 @@ static sdb_status count_op(void *context, const struct kv_op *op)
     if (is_whole_keyspace(op) || (is_schema && op->code == OP_DEL)) {
         census->drops++;
     } else if (op->code == OP_DEL || op->code == OP_DELRANGE || op->code == OP_REAP) {
+        census->ranges += op->code == OP_DELRANGE;
         census->deletions += !is_schema;
+        census->btree_deletions +=
+            !is_schema && op->code != OP_DELRANGE && keyspace && !keyspace->lsm;
     } else if (!is_schema) {
         census->puts++;
         census->put_bytes += op->key.size + op->value.size;
@@ -73,19 +79,28 @@ static sdb_status count_op(void *context, const struct kv_op *op)
     return SDB_OK;
 }
 
-static sdb_status find_level(const struct commit *c, enum room_level *out_level)
+static sdb_status take_census(const struct commit *c, struct census *out_census)
 {
     const struct write_set *prepared = sdb__prepared_changes(c->db, c->options->writes);
     struct commit_ops ops = {c->catalog, prepared ? prepared : c->options->writes};
-    struct census census = {.db = c->db};
 
-    TRY(each_op(&ops, count_op, &census));
-    if (census.drops && !census.puts) *out_level = ROOM_DROP;
-    else if ((census.drops || census.deletions > census.puts) &&
-             census.put_bytes <= sdb__pager_page_size(c->db->pager))
-        *out_level = ROOM_DELETE;
-    else *out_level = census.drops || census.deletions ? ROOM_MIXED : ROOM_ADD;
-    return SDB_OK;
+    *out_census = (struct census){.db = c->db};
+    return each_op(&ops, count_op, out_census);
+}
+
+static enum room_level level_of(const struct commit *c, const struct census *census)
+{
+    const uint64_t page_size = sdb__pager_page_size(c->db->pager), freed = census->freed_bytes;
+    const bool deletes_rows = c->options->writes && c->options->writes->deletes_rows;
+    const bool deletes_more =
+        census->drops || census->deletions > census->puts || (census->ranges && deletes_rows);
+
+    if (census->drops && !census->puts) return ROOM_DROP;
+    if (c->is_step && freed && census->put_bytes <= freed + freed / STEP_GROWTH_SHARE + page_size)
+        return ROOM_REWRITE;
+    if ((deletes_more && census->put_bytes <= page_size) || freed > 2 * census->put_bytes)
+        return ROOM_DELETE;
+    return census->drops || census->deletions || deletes_rows ? ROOM_MIXED : ROOM_ADD;
 }
 
 /* ---- the pages ---- */
@@ -219,13 +234,21 @@ static uint64_t reusable_spill_bytes(const struct commit *c)
     return bytes - bytes / SPILL_WASTE_SHARE;
 }
 
-static sdb_status measure_by_count(const struct commit *c, struct room_claim *claim)
+/* The leaves also show what the commit really deletes, which may change its level. */
+static sdb_status measure_by_count(const struct commit *c, struct census census,
+                                   struct room_claim *claim)
 {
     struct commit_ops ops = {c->catalog, c->options->writes};
     struct estimate e = {c->db, .has_readers = has_other_readers(c)};
 
     claim->spill_bytes = reusable_spill_bytes(c);
     TRY(count_pages(&e, each_op, &ops, claim));
+    if (!sdb__prepared_changes(c->db, c->options->writes)) {
+        if (census.puts && census.btree_deletions > e.footprint.deleted_keys)
+            census.deletions -= census.btree_deletions - e.footprint.deleted_keys;
+        census.freed_bytes = e.footprint.freed_bytes;
+        claim->level = level_of(c, &census);
+    }
     return sdb__disk_room_measure(c->db, claim) ? SDB_OK : SDB_END;
 }
 
@@ -248,11 +271,14 @@ sdb_status sdb__commit_measure_room(const struct commit *c, struct room_claim *c
     const bool fits = sdb__disk_room_measure(db, claim);
 
     if ((fits && !disk_is_short(db)) || commit_is_decided(c)) return SDB_OK;
-    TRY(find_level(c, &claim->level));
+    struct census census;
+
+    TRY(take_census(c, &census));
+    claim->level = level_of(c, &census);
     if (fits) return SDB_OK;
-    const sdb_status status = measure_by_count(c, claim);
+    const sdb_status status = measure_by_count(c, census, claim);
 
     if (status != SDB_END || !c->options->writes) return status;
     TRY(sdb__writes_reorder(c->options->writes));
-    return measure_by_count(c, claim);
+    return measure_by_count(c, census, claim);
 }

@@ -44,6 +44,7 @@
 #include "index/kv/core/edit_stamp.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/replicating.h"
+#include "index/kv/core/row_deletion.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/takeover.h"
 #include "index/kv/core/two_phase.h"
@@ -526,6 +527,11 @@ sdb_status sdb__txns_commit(sdb_txn **txns, size_t count, bool as_one)
 void sdb_txn_set_durability(sdb_txn *txn, sdb_durability durability)
 {
     if (txn) txn->durability = durability;
+}
+
+void sdb__txn_note_row_deletion(sdb_txn *txn)
+{
+    txn->writes.deletes_rows = true;
 }
 
 /* ---- changes ------------------------------------------------------------------------------ */

@@ -125,9 +125,12 @@ sdb_status sdb__disk_room_refuse(sdb_db *db, const struct room_claim *claim)
 {
     static const char *const advice[] = {
         [ROOM_DROP] = "free some space on that disk",
-        [ROOM_REWRITE] = "delete data or named snapshots, or free some space on that disk",
-        [ROOM_DELETE] = "delete in smaller batches, drop an index, or free some space on that disk",
-        [ROOM_MIXED] = "delete data in small batches, or free some space on that disk",
+        [ROOM_REWRITE] = "delete data or named snapshots, drop a table or a keyspace, or free some "
+                         "space on that disk",
+        [ROOM_DELETE] = "delete in smaller batches, drop an index, a table or a keyspace, or free "
+                        "some space on that disk",
+        [ROOM_MIXED] = "delete in smaller batches and vacuum, drop an index, a table or a "
+                       "keyspace, or free some space on that disk",
         [ROOM_ADD] = "delete data, or free some space on that disk"};
 
     return sdb__status_system(

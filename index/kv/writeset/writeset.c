@@ -120,7 +120,7 @@ void sdb__writes_reset(struct write_set *w)
     w->count = w->spilled = 0;
     w->bytes = w->dropped_bytes = w->asked_keyspaces = w->range_keyspaces = 0;
     w->large = w->merges = 0;
-    w->may_not_rise = false;
+    w->may_not_rise = w->deletes_rows = false;
     w->bounds.used = w->id_ones = w->id_zeros = 0;
 }
 

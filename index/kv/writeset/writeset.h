@@ -79,6 +79,7 @@ struct write_set {
     bool has_replaced;   /* some operation in memory may be superseded */
     bool may_not_rise;   /* false: each operation is a put above all before it in its keyspace */
     bool has_missed;     /* the last sdb__writes_find has not found the key with `missed_hash` */
+    bool deletes_rows;   /* see sdb__txn_note_row_deletion */
     uint32_t missed_hash;
     struct write_chunk *first, *last;
     size_t count;   /* operations */
