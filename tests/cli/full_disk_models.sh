@@ -1,0 +1,109 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# full_disk_models.sh: each kind of data that has filled a small disk can be freed from inside.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+mkdir small
+if ! unshare -rm mount -t tmpfs tmpfs small 2>/dev/null; then
+    skip "cannot mount a small file system"
+    done_testing
+fi
+
+# fill NAME SCHEMA ADD: ADD is a statement that ends with the name of its source of rows.
+fill()
+{
+    name=$1 schema=$2
+    {
+        echo "$schema"
+        for batch in 400:40 40:40 4:40 1:40; do
+            yes "$3 generate_series(1, ${batch%:*});" | head -n "${batch#*:}"
+        done
+    } >fill.sql
+}
+
+# frees REMEDY: another process runs it on the full disk, and can then add data.
+frees()
+{
+    printf '.bail on\nPRAGMA foreign_keys = ON;\n%s\n%s\n' "$1" \
+        "CREATE TABLE u AS SELECT randomblob(50000); SELECT 'freed';" >free.sql
+    # shellcheck disable=SC2016 # the inner shell expands it
+    run unshare -rm sh -c 'mount -t tmpfs -o size=6m tmpfs small &&
+        "$1" -cmd ".bail off" small/t.sdb <fill.sql 2>&1 | grep -c "No space left" >refusals;
+        "$1" small/t.sdb <free.sql' sh "$sdb"
+    is "$(($(cat refusals) > 0)):$(echo "$out" | tail -n 1):$err" 1:freed: \
+        "$name: $(echo "$1" | head -n 1 | cut -c 1-50)"
+}
+
+batches()
+{
+    yes "$1" | head -n 40
+    echo "VACUUM;"
+}
+
+text="hex(randomblob(200))"
+fill series "CREATE TABLE t(time timestamp, h text, a string) ENGINE = SERIES;" \
+    "INSERT INTO t SELECT datetime(1e9 + abs(random() % 86400), 'unixepoch') || '.' ||
+        abs(random() % 1000000), hex(randomblob(1)), $text FROM"
+frees "DELETE FROM t;"
+frees "DROP TABLE t;"
+frees "DELETE FROM t WHERE time = (SELECT min(time) FROM t);
+    $(batches "DELETE FROM t WHERE h = (SELECT min(h) FROM t);")"
+
+rows="CREATE TABLE t(id INTEGER PRIMARY KEY, k, v); CREATE INDEX i ON t(k);"
+add="INSERT INTO t(k, v) SELECT hex(randomblob(24)), $text FROM"
+oldest="DELETE FROM t WHERE rowid IN (SELECT rowid FROM t ORDER BY rowid LIMIT 20);"
+fill parent "$rows CREATE TABLE c(p REFERENCES t); INSERT INTO c VALUES (NULL);" "$add"
+frees "DELETE FROM t;"
+frees "DROP TABLE t;"
+fill child "CREATE TABLE p(id INTEGER PRIMARY KEY); $rows ALTER TABLE t ADD p REFERENCES p;" "$add"
+frees "DELETE FROM t;"
+fill trigger "$rows CREATE TABLE gone(id);
+    CREATE TRIGGER d AFTER DELETE ON t BEGIN INSERT INTO gone VALUES (old.id); END;" "$add"
+frees "$(batches "$oldest")"
+frees "DROP TRIGGER d; DELETE FROM t;"
+fill view "$rows CREATE MATERIALIZED VIEW m AS SELECT k, count(*) AS n FROM t GROUP BY k;" "$add"
+frees "$(batches "$oldest")"
+frees "DROP VIEW m; DELETE FROM t;"
+
+fill column "CREATE TABLE t(k TEXT, v TEXT) ENGINE = COLUMN;" "$add"
+frees "DELETE FROM t;"
+frees "DELETE FROM t WHERE rowid % 2; VACUUM;"
+
+fill fts5 "CREATE VIRTUAL TABLE t USING fts5(k, v);" "$add"
+frees "DROP TABLE t;"
+frees "DELETE FROM t;"
+frees "$(batches "$oldest")"
+fill vector "CREATE TABLE t(e VECTOR(3), v TEXT) STRICT; CREATE INDEX i ON t USING vector(e);" \
+    "INSERT INTO t SELECT json_array(random() % 999, random() % 999, value), $text FROM"
+frees "DELETE FROM t;"
+frees "$(batches "$oldest")"
+fill spatial "CREATE TABLE t(x, y, v); CREATE INDEX i ON t USING spatial(ST_Point(x, y));" \
+    "INSERT INTO t SELECT random() % 99999, random() % 99999, $text FROM"
+frees "DELETE FROM t;"
+frees "$(batches "$oldest")"
+
+fill documents "CREATE VIRTUAL TABLE t USING collection;
+    INSERT INTO t(command, doc) VALUES ('create_index', '{\"key\": {\"k\": 1}}');" \
+    "INSERT INTO t(doc) SELECT json_object('k', hex(randomblob(24)), 'v', $text) FROM"
+frees "DROP TABLE t;"
+frees "$(batches "DELETE FROM t WHERE id IN (SELECT id FROM t LIMIT 20);")"
+fill graph "CREATE VIRTUAL TABLE t USING graph;
+    INSERT INTO t(kind, properties) VALUES ('index', '{\"key\": \"k\"}');" \
+    "INSERT INTO t(properties) SELECT json_object('k', hex(randomblob(24)), 'v', $text) FROM"
+frees "DROP TABLE t;"
+frees "$(batches "DELETE FROM t WHERE kind = 'node' AND
+    id IN (SELECT id FROM t WHERE kind = 'node' LIMIT 20);")"
+
+fill queue "SELECT queue_create('q');" "SELECT count(queue_send('q', $text)) FROM"
+frees "SELECT queue_drop('q');"
+frees "SELECT queue_purge('q');"
+frees "$(batches "SELECT count(queue_ack('q', receipt)) FROM queue_receive('q', 20);")"
+fill topic "SELECT topic_create('t');" "SELECT count(topic_publish('t', $text)) FROM"
+frees "SELECT topic_drop('t');"
+fill events "" "SELECT count(events_append(hex(randomblob(1)), 'e', json_quote($text))) FROM"
+frees "$(batches "SELECT events_delete(stream) FROM (SELECT stream FROM events_streams() LIMIT 1);")"
+fill objects "SELECT bucket_create('b');" \
+    "SELECT count(object_put('b', hex(randomblob(8)), $text)) FROM"
+frees "$(batches "SELECT count(object_delete('b', key))
+    FROM (SELECT key FROM object_list('b') LIMIT 20);")"
+done_testing
