@@ -16,7 +16,8 @@ sdb_status sdb__group_builder_init(const sdb_allocator *allocator, struct group_
     struct segment_builder *all = sdb__mem_zalloc(allocator, columns + 1, sizeof *all);
 
     if (!all) return SDB_NOMEM;
-    *builder = (struct group_builder){.columns = all + 1, .column_count = columns};
+    *builder = (struct group_builder){.columns = all + 1, .column_count = columns,
+                                      .bytes_limit = GROUP_BYTES_MAX};
     return SDB_OK;
 }
 
@@ -109,7 +110,7 @@ sdb_status sdb__group_add_vectors(const sdb_allocator *allocator, struct group_b
         const size_t bytes = string_bytes(&columns[i], first, count);
 
         total += (uint64_t)count * VALUE_RAW_BYTES + bytes;
-        if (total > GROUP_BYTES_MAX) return SDB_END;
+        if (total > builder->bytes_limit) return SDB_END;
         TRY(sdb__segment_reserve(allocator, &builder->columns[i], count, bytes));
     }
     TRY(sdb__segment_reserve(allocator, rowids, count, 0));

@@ -15,6 +15,7 @@
 #include "index/column/column_store.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/keyspace_hold.h"
+#include "index/kv/core/small_disk.h"
 
 enum { DELTA_SHARE = 64 }; /* a group is rewritten for 1/64 of its rows */
 #define DELTAS_MIN TUNABLE("column_deltas_min", 64, 1)
@@ -128,6 +129,7 @@ struct merge {
     bool is_full;     /* any delta is worth a rewrite */
     bool is_purge;    /* and so is a dropped column */
     int64_t barrier;
+    uint64_t bytes_limit; /* of a group */
     sdb_cursor *cursor;
     /* The choice. */
     size_t first_morsel, morsel_count;
@@ -179,11 +181,32 @@ static size_t combinable(const struct merge *m, size_t first)
 
         rows += group->rows;
         bytes += group->raw_bytes;
-        if (rows > GROUP_ROWS_MAX || bytes >= GROUP_BYTES_MAX) break;
+        if (rows > GROUP_ROWS_MAX || bytes >= m->bytes_limit) break;
         if (group->rows > largest) largest = group->rows;
         if (g > first && (m->is_full || 2 * largest <= rows)) count = g - first + 1;
     }
     return count;
+}
+
+/* On a small disk, a step takes only as much of the tail as fills one group. */
+static sdb_status shorten_tail(struct merge *m)
+{
+    const struct column_key start = rowid_key(KEY_DELTA, morsel_start(m, m->first_morsel));
+    uint64_t rows = 0, bytes = 0;
+    int64_t rowid = 0;
+    sdb_slice key, value;
+    sdb_status status = sdb_cursor_seek(m->cursor, key_slice(&start), &key, &value);
+
+    for (; status == SDB_OK; status = sdb_cursor_next(m->cursor, &key, &value)) {
+        const int64_t previous = rowid;
+
+        TRY(sdb__column_delta_rowid(key, &rowid));
+        if (rowid >= m->last_rowid) break;
+        rows += rowid != previous;
+        bytes += value.size;
+        if (rows >= GROUP_ROWS_MIN && bytes >= m->bytes_limit) m->last_rowid = rowid;
+    }
+    return status < SDB_OK ? status : SDB_OK;
 }
 
 /* Leaves morsel_count 0 if there is nothing to do. */
@@ -213,7 +236,7 @@ static sdb_status choose(struct merge *m)
     m->last_rowid = m->barrier - 1;
     TRY(list_deltas(m, morsel_start(m, g), &m->last_rowid, GROUP_ROWS_MAX, NULL));
     m->morsel_count = m->deltas >= (m->is_full ? 1 : BACKLOG_DUE);
-    return SDB_OK;
+    return m->morsel_count && m->bytes_limit < GROUP_BYTES_MAX ? shorten_tail(m) : SDB_OK;
 }
 
 /* ---- rewriting ---------------------------------------------------------------------------- */
@@ -253,6 +276,7 @@ static sdb_status copy_batch(struct merge *m, struct rewrite *w, struct selectio
 static sdb_status copy_rows(struct merge *m, struct rewrite *w)
 {
     TRY(sdb__group_builder_init(m->model->allocator, &w->builder, m->view.layout.count));
+    w->builder.bytes_limit = m->bytes_limit;
     TRY(sdb__column_reader_open(&m->view, m->txn, NULL, &w->reader));
     for (size_t g = m->first_morsel; g < m->first_morsel + m->morsel_count; g++) {
         struct selection s;
@@ -340,6 +364,7 @@ sdb_status sdb__column_step(struct model *model, sdb_txn *txn, enum model_backlo
     bool is_waiting;
 
     TRY(sdb__column_prepare(model));
+    m.bytes_limit = sdb__disk_room_limit_unit(model->db, GROUP_BYTES_MAX);
     is_waiting = begin_step(&m);
     status = run_merge(&m);
     sdb_cursor_close(m.cursor);

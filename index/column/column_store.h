@@ -131,6 +131,7 @@ struct group_builder {
     unsigned column_count;
     uint32_t rows;
     uint64_t raw_bytes;
+    uint64_t bytes_limit; /* from GROUP_ROWS_MIN rows on; below GROUP_BYTES_MAX on a small disk */
 };
 
 SDB_MUST_USE sdb_status sdb__group_builder_init(const sdb_allocator *allocator,
@@ -153,7 +154,8 @@ void sdb__group_truncate(struct group_builder *builder, uint32_t rows);
 
 static inline bool group_is_full(const struct group_builder *builder)
 {
-    return builder->rows == GROUP_ROWS_MAX || builder->raw_bytes >= GROUP_BYTES_MAX;
+    return builder->rows == GROUP_ROWS_MAX || builder->raw_bytes >= GROUP_BYTES_MAX ||
+           (builder->raw_bytes >= builder->bytes_limit && builder->rows >= GROUP_ROWS_MIN);
 }
 
 static inline int64_t group_rowid(const struct group_builder *builder, size_t row)

@@ -10,6 +10,7 @@
  */
 #include "engine/base/mutant.h"
 #include "index/column/column_store.h"
+#include "index/kv/core/small_disk.h"
 
 /* A group that is not full adds as much to the backlog as this many deltas. */
 enum { SMALL_GROUP_BACKLOG = 1024 };
@@ -194,6 +195,7 @@ sdb_status sdb__column_insert(struct column_writer *writer, sdb_txn *txn, const 
     TRY(begin(writer, txn));
     if (writer->next_rowid == writer->rowid_limit) TRY(reserve_rowids(writer));
     if (buffer->rows >= GROUP_ROWS_MIN - 1 && !writer->has_barrier) {
+        buffer->bytes_limit = sdb__disk_room_limit_unit(writer->model->db, GROUP_BYTES_MAX);
         TRY(sdb__column_set_barrier(writer->model, txn, group_rowid(buffer, 0),
                                     &writer->has_barrier));
         if (!writer->has_barrier) TRY(sdb__column_flush(writer, txn));

@@ -13,7 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "index/kv/core/row_deletion.h"
+#include "index/kv/core/small_disk.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/method_write.h"
 #include "sql-lite-frontend/legacy/dml/outdated_write.h"

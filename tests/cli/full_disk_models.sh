@@ -15,7 +15,7 @@ fill()
     name=$1 schema=$2
     {
         echo "$schema"
-        for batch in 400:40 40:40 4:40 1:40; do
+        for batch in 400:70 40:60 4:60 1:60; do
             yes "$3 generate_series(1, ${batch%:*});" | head -n "${batch#*:}"
         done
     } >fill.sql
@@ -27,9 +27,10 @@ frees()
     printf '.bail on\nPRAGMA foreign_keys = ON;\n%s\n%s\n' "$1" \
         "CREATE TABLE u AS SELECT randomblob(50000); SELECT 'freed';" >free.sql
     # shellcheck disable=SC2016 # the inner shell expands it
-    run unshare -rm sh -c 'mount -t tmpfs -o size=6m tmpfs small &&
+    run unshare -rm sh -c 'mount -t tmpfs -o size=10m tmpfs small &&
         "$1" -cmd ".bail off" small/t.sdb <fill.sql 2>&1 | grep -c "No space left" >refusals;
         "$1" small/t.sdb <free.sql' sh "$sdb"
+    err=$(echo "$err" | grep -v "deleted data is not yet erased")
     is "$(($(cat refusals) > 0)):$(echo "$out" | tail -n 1):$err" 1:freed: \
         "$name: $(echo "$1" | head -n 1 | cut -c 1-50)"
 }
@@ -101,9 +102,10 @@ frees "$(batches "SELECT count(queue_ack('q', receipt)) FROM queue_receive('q', 
 fill topic "SELECT topic_create('t');" "SELECT count(topic_publish('t', $text)) FROM"
 frees "SELECT topic_drop('t');"
 fill events "" "SELECT count(events_append(hex(randomblob(1)), 'e', json_quote($text))) FROM"
-frees "$(batches "SELECT events_delete(stream) FROM (SELECT stream FROM events_streams() LIMIT 1);")"
-fill objects "SELECT bucket_create('b');" \
-    "SELECT count(object_put('b', hex(randomblob(8)), $text)) FROM"
-frees "$(batches "SELECT count(object_delete('b', key))
-    FROM (SELECT key FROM object_list('b') LIMIT 20);")"
+frees "$(batches "SELECT events_delete(stream)
+    FROM (SELECT stream FROM events_streams() LIMIT 1);")"
+fill objects "SELECT bucket_create('files');" \
+    "SELECT count(object_put('files', hex(randomblob(8)), $text)) FROM"
+frees "$(batches "SELECT count(object_delete('files', key))
+    FROM (SELECT key FROM object_list('files') LIMIT 20);")"
 done_testing

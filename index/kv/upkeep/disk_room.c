@@ -13,6 +13,7 @@
 #include "index/kv/core/no_log.h"
 #include "index/kv/core/prepared_room.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/small_disk.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/lsm/lsm_room.h"
 #include "index/kv/upkeep/disk_reserve.h"
@@ -26,6 +27,8 @@ enum {
     DELETE_SHARE_BYTES_MAX = 256 << 20,
     SMALL_PAGES = 12, /* a small database needs no more than these and SMALL_SHARE for either */
     SMALL_SHARE = 8,
+    UNIT_SHARE = 2 * DELETE_SHARE, /* of the file and the free space */
+    UNIT_BYTES_MIN = 128 << 10,
     ATTEMPTS_MAX = 4 /* other threads may make pages dirty between them */
 };
 
@@ -50,6 +53,18 @@ uint64_t sdb__disk_room_reserve(uint64_t page, uint64_t content, enum room_level
     if (level > ROOM_DROP) bytes += lesser(DROP_PAGES * page, small);
     if (level > ROOM_DELETE) bytes += deletions;
     return level > ROOM_MIXED ? bytes + deletions / 2 : bytes;
+}
+
+uint64_t sdb__disk_room_limit_unit(sdb_db *db, uint64_t bytes)
+{
+    const uint64_t disk_free = db->is_memory ? UINT64_MAX : sdb__io_free_space(db->file);
+    uint64_t file_bytes = 0;
+
+    if (disk_free / UNIT_SHARE >= bytes) return bytes;
+    ASIDE(sdb__io_size(db->file, &file_bytes)); /* without it, the unit is only smaller */
+    const uint64_t share = (disk_free + file_bytes) / UNIT_SHARE;
+
+    return lesser(bytes, share > UNIT_BYTES_MIN ? share : UNIT_BYTES_MIN);
 }
 
 static uint64_t reserve_bytes(sdb_db *db, const struct disk_use *use, uint64_t content,
