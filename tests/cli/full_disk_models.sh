@@ -9,16 +9,14 @@ if ! unshare -rm mount -t tmpfs tmpfs small 2>/dev/null; then
     done_testing
 fi
 
-# fill NAME SCHEMA ADD: ADD is a statement that ends with the name of its source of rows.
+# fill NAME SCHEMA ADD: ever smaller batches, each until it is refused. ADD ends with FROM.
 fill()
 {
-    name=$1 schema=$2
-    {
-        echo "$schema"
-        for batch in 400:70 40:60 4:60 1:60; do
-            yes "$3 generate_series(1, ${batch%:*});" | head -n "${batch#*:}"
-        done
-    } >fill.sql
+    name=$1
+    echo "$2" >fill0.sql
+    for count in 1000 100 10 1; do
+        yes "$3 generate_series(1, $count);" | head -n 5000 >"fill$((5 - ${#count})).sql"
+    done
 }
 
 # frees REMEDY: another process runs it on the full disk, and can then add data.
@@ -28,10 +26,11 @@ frees()
         "CREATE TABLE u AS SELECT randomblob(50000); SELECT 'freed';" >free.sql
     # shellcheck disable=SC2016 # the inner shell expands it
     run unshare -rm sh -c 'mount -t tmpfs -o size=10m tmpfs small &&
-        "$1" -cmd ".bail off" small/t.sdb <fill.sql 2>&1 | grep -c "No space left" >refusals;
+        for part in fill?.sql; do "$1" -bail small/t.sdb <"$part" 2>&1; done |
+            grep -c "No space left" >refusals;
         "$1" small/t.sdb <free.sql' sh "$sdb"
     err=$(echo "$err" | grep -v "deleted data is not yet erased")
-    is "$(($(cat refusals) > 0)):$(echo "$out" | tail -n 1):$err" 1:freed: \
+    is "$(cat refusals):$(echo "$out" | tail -n 1):$err" 4:freed: \
         "$name: $(echo "$1" | head -n 1 | cut -c 1-50)"
 }
 
@@ -47,16 +46,18 @@ fill series "CREATE TABLE t(time timestamp, h text, a string) ENGINE = SERIES;" 
         abs(random() % 1000000), hex(randomblob(1)), $text FROM"
 frees "DELETE FROM t;"
 frees "DROP TABLE t;"
-frees "DELETE FROM t WHERE time = (SELECT min(time) FROM t);
+frees "DELETE FROM t WHERE time = (SELECT min(time) FROM t); VACUUM;
     $(batches "DELETE FROM t WHERE h = (SELECT min(h) FROM t);")"
 
 rows="CREATE TABLE t(id INTEGER PRIMARY KEY, k, v); CREATE INDEX i ON t(k);"
 add="INSERT INTO t(k, v) SELECT hex(randomblob(24)), $text FROM"
+short="INSERT INTO t(k) SELECT hex(randomblob(24)) FROM"
 oldest="DELETE FROM t WHERE rowid IN (SELECT rowid FROM t ORDER BY rowid LIMIT 20);"
-fill parent "$rows CREATE TABLE c(p REFERENCES t); INSERT INTO c VALUES (NULL);" "$add"
+fill parent "$rows CREATE TABLE c(p REFERENCES t); INSERT INTO c VALUES (NULL);" "$short"
 frees "DELETE FROM t;"
 frees "DROP TABLE t;"
-fill child "CREATE TABLE p(id INTEGER PRIMARY KEY); $rows ALTER TABLE t ADD p REFERENCES p;" "$add"
+fill child "CREATE TABLE p(id INTEGER PRIMARY KEY); $rows ALTER TABLE t ADD p REFERENCES p;" \
+    "$short"
 frees "DELETE FROM t;"
 fill trigger "$rows CREATE TABLE gone(id);
     CREATE TRIGGER d AFTER DELETE ON t BEGIN INSERT INTO gone VALUES (old.id); END;" "$add"
