@@ -29,6 +29,7 @@ frees()
         for part in fill?.sql; do "$1" -bail small/t.sdb <"$part" 2>&1; done |
             grep -c "No space left" >refusals;
         "$1" small/t.sdb <free.sql' sh "$sdb"
+    # Erasing a data model needs room for a copy of it, which is not what frees the disk.
     err=$(echo "$err" | grep -v "deleted data is not yet erased")
     is "$(cat refusals):$(echo "$out" | tail -n 1):$err" 4:freed: \
         "$name: $(echo "$1" | head -n 1 | cut -c 1-50)"
