@@ -70,7 +70,7 @@ frees "DROP VIEW m; DELETE FROM t;"
 
 fill column "CREATE TABLE t(k TEXT, v TEXT) ENGINE = COLUMN;" "$add"
 frees "DELETE FROM t;"
-frees "DELETE FROM t WHERE rowid % 2; VACUUM;"
+frees "$(seq 1 2 15 | sed 's/.*/DELETE FROM t WHERE rowid % 16 = &; VACUUM;/')"
 
 fill fts5 "CREATE VIRTUAL TABLE t USING fts5(k, v);" "$add"
 frees "DROP TABLE t;"
@@ -110,4 +110,26 @@ fill objects "SELECT bucket_create('files');" \
     "SELECT count(object_put('files', hex(randomblob(8)), $text)) FROM"
 frees "$(batches "SELECT count(object_delete('files', key))
     FROM (SELECT key FROM object_list('files') LIMIT 20);")"
+
+# A reader that outlasts a checkpoint gets an undo file with the old rows.
+cat >undo.sql <<END
+CREATE TABLE t(v); INSERT INTO t SELECT $text FROM generate_series(1, 3000);
+.connection 1
+.open small/t.sdb
+BEGIN; SELECT count(*) FROM t;
+.connection 0
+UPDATE t SET v = lower(v); PRAGMA wal_checkpoint;
+.shell du -ck small/*undo* | tail -n 1 | cut -f 1 >before
+.connection 1
+COMMIT;
+.connection 0
+.bail off
+$(yes "INSERT INTO t SELECT $text FROM generate_series(1, 500);" | head -n 50)
+.shell ls small >after
+END
+# shellcheck disable=SC2016 # the inner shell expands it
+run unshare -rm sh -c 'mount -t tmpfs -o size=10m tmpfs small &&
+    "$1" small/t.sdb <undo.sql' sh "$sdb"
+ok "the undo file of a reader takes space" test "$(cat before)" -gt 1000
+like "$(grep -c undo after):$err" "0:*No space left*" "and is removed when the disk runs full"
 done_testing

@@ -91,6 +91,8 @@ void sdb__disk_room_reclaim(sdb_db *db);
 
 /* ---- in the course of a checkpoint, under checkpoint_lock ---- */
 
+/* What a file beside the database may take. That is half of the space beyond the reserve. */
+uint64_t sdb__disk_room_spare(sdb_db *db);
 /* After SDB_FULL: gives up the reserve file and the gaps. Returns true if that has freed space. */
 bool sdb__disk_room_release(sdb_db *db);
 void sdb__disk_room_after_checkpoint(sdb_db *db, sdb_status status, bool is_last);

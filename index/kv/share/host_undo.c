@@ -5,6 +5,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/platform/tunable.h"
+#include "index/kv/core/disk_room.h"
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/range.h"
 #include "index/kv/lsm/lsm.h"
@@ -384,8 +385,9 @@ static sdb_status write_undo(struct host *host, unsigned which, uint64_t from, u
         w.size_limit = 2 * first_size + UNDO_SLACK_BYTES;
     }
     if (status == SDB_OK) {
-        const uint64_t start = w.file.offset;
+        const uint64_t start = w.file.offset, spare = sdb__disk_room_spare(host->db);
 
+        if (w.size_limit > start + spare) w.size_limit = start + spare;
         status = write_intervals(&w, from, checkpoint, first_size);
         if (status != SDB_OK) (void)!sdb__io_truncate(w.file.file, start); /* it may need space */
     }

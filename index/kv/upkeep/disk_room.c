@@ -80,6 +80,16 @@ static uint64_t log_growth(struct wal *wal, uint64_t bytes)
     return wal ? sdb__wal_growth_bytes(wal, bytes) : UINT64_C(2) * WAL_SEGMENT_LEAST;
 }
 
+uint64_t sdb__disk_room_spare(sdb_db *db)
+{
+    const struct disk_use use = sdb__pager_disk_use(db->pager);
+    const uint64_t reserve = reserve_bytes(db, &use, sdb__pager_content_bytes(db->pager), ROOM_ADD);
+    const uint64_t owed = use.unwritten_bytes + use.map_bytes + log_growth(NULL, 0);
+
+    return excess(sdb__io_free_space(db->file),
+                  owed + excess(reserve, db->room.reserve_file_bytes)) / 2;
+}
+
 static bool measure(sdb_db *db, struct room_claim *claim, struct promised_room promised)
 {
     struct disk_room *room = &db->room;
@@ -280,6 +290,7 @@ void sdb__disk_room_after_checkpoint(sdb_db *db, sdb_status status, bool is_last
     if (status != SDB_OK || db->is_memory) return;
     if (disk_is_short(db)) release_gaps(db);
     if (is_last) return;
+    if (disk_is_short(db)) ASIDE(sdb__share_remove_undo(db)); /* unless a snapshot needs it */
     const struct disk_use use = sdb__pager_disk_use(db->pager);
     const uint64_t content = sdb__pager_content_bytes(db->pager);
 
