@@ -112,17 +112,17 @@ frees "$(batches "SELECT count(object_delete('files', key))
     FROM (SELECT key FROM object_list('files') LIMIT 20);")"
 
 # A reader that outlasts a checkpoint gets an undo file with the old rows.
+mkfifo begun go ended
+cat >reader.sql <<END
+BEGIN; SELECT count(*) FROM t;
+.shell echo >begun; cat go
+COMMIT;
+END
 cat >undo.sql <<END
 CREATE TABLE t(v); INSERT INTO t SELECT $text FROM generate_series(1, 3000);
-.connection 1
-.open small/t.sdb
-BEGIN; SELECT count(*) FROM t;
-.connection 0
+.shell ($sdb small/t.sdb <reader.sql; echo >ended) & cat begun
 UPDATE t SET v = lower(v); PRAGMA wal_checkpoint;
-.shell du -ck small/*undo* | tail -n 1 | cut -f 1 >before
-.connection 1
-COMMIT;
-.connection 0
+.shell du -ck small/*undo* | tail -n 1 | cut -f 1 >before; echo >go; cat ended
 .bail off
 $(yes "INSERT INTO t SELECT $text FROM generate_series(1, 500);" | head -n 50)
 .shell ls small >after
