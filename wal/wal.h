@@ -145,8 +145,8 @@ SDB_MUST_USE sdb_status sdb__wal_trim(struct wal *wal, uint64_t lsn);
 
 /*
  * These look for a deletion by another program, with one system call each: of the segment that is
- * being written, and of the one that holds `lsn`. The second also notices a move. The caller is the
- * thread that may append.
+ * being written, and of the one that holds `lsn`. The second also notices a move. Only the thread
+ * that may append calls the first.
  */
 void sdb__wal_check_current(struct wal *wal);
 void sdb__wal_check_start(struct wal *wal, uint64_t lsn);

@@ -37,7 +37,7 @@ frees()
 
 batches()
 {
-    yes "$1" | head -n 40
+    yes "$1" | head -n 100
     echo "VACUUM;"
 }
 
@@ -70,7 +70,7 @@ frees "DROP VIEW m; DELETE FROM t;"
 
 fill column "CREATE TABLE t(k TEXT, v TEXT) ENGINE = COLUMN;" "$add"
 frees "DELETE FROM t;"
-frees "$(seq 1 2 15 | sed 's/.*/DELETE FROM t WHERE rowid % 16 = &; VACUUM;/')"
+frees "$(seq 2000 2000 40000 | sed 's/.*/DELETE FROM t WHERE rowid % 2 AND rowid < &;/') VACUUM;"
 
 fill fts5 "CREATE VIRTUAL TABLE t USING fts5(k, v);" "$add"
 frees "DROP TABLE t;"

@@ -368,7 +368,7 @@ START_TEST(a_close_that_cannot_archive_a_deleted_log_keeps_its_commits)
     OK(sdb_open("a.sdb", &options, &db));
     safety_put(db, "a", "new");
     delete_log();
-    ck_assert_int_ne(sdb_close(db), SDB_OK);
+    SAYS(sdb_close(db), SDB_CORRUPT, "take a new backup");
     safety_expect("a.sdb", "a", "new");
 }
 END_TEST

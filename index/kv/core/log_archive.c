@@ -431,6 +431,10 @@ sdb_status sdb__log_archive_close(sdb_db *db)
     struct wal *wal = atomic_load(&db->wal);
 
     if (!db->archive || !wal || log_is_shipped(db->shipper, sdb__wal_end(wal))) return SDB_OK;
+    sdb__wal_check_start(wal, atomic_load(&db->checkpoint_lsn));
+    if (sdb__wal_is_missing(wal))
+        return FAIL(SDB_CORRUPT, "the log %s was deleted or moved, so the archive lacks the last "
+                    "commits: the database has them, so take a new backup", db->wal_folder);
     if (sdb__wal_sync(wal, sdb__wal_end(wal)) != SDB_OK) return sdb__db_kill(db, SDB_IO);
     return sdb__log_archive_end(db, db->wal_folder, db->log_id, sdb__wal_end(wal));
 }

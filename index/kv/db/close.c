@@ -13,18 +13,6 @@
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/recovery/shared_log.h"
 
-/* The archive cannot get a deleted log, and that failure must not cost the file its commits. */
-static sdb_status checkpoint_if_log_is_missing(sdb_db *db)
-{
-    struct wal *wal = atomic_load(&db->wal);
-
-    if (!wal || !db->archive) return SDB_OK;
-    (void)pthread_mutex_lock(&db->commit_lock);
-    sdb__wal_check_start(wal, atomic_load(&db->checkpoint_lsn));
-    (void)pthread_mutex_unlock(&db->commit_lock);
-    return sdb__wal_is_missing(wal) ? sdb__db_checkpoint(db, false) : SDB_OK;
-}
-
 /* The clean end: a checkpoint that needs no log, and no log. */
 static sdb_status close_cleanly(sdb_db *db)
 {
@@ -37,7 +25,6 @@ static sdb_status close_cleanly(sdb_db *db)
         sdb__share_is_lazy_reader(db))
         return SDB_OK;
     TRY(sdb__db_check_file(db));
-    TRY(checkpoint_if_log_is_missing(db));
     archived = sdb__log_archive_close(db); /* before the file says that there is no log */
     if (archived != SDB_CORRUPT) TRY(archived); /* else the log could not be replayed either */
     (void)pthread_mutex_lock(&db->commit_lock);
