@@ -70,7 +70,8 @@ frees "DROP VIEW m; DELETE FROM t;"
 
 fill column "CREATE TABLE t(k TEXT, v TEXT) ENGINE = COLUMN;" "$add"
 frees "DELETE FROM t;"
-frees "$(seq 2000 2000 40000 | sed 's/.*/DELETE FROM t WHERE rowid % 2 AND rowid < &;/') VACUUM;"
+frees "$(seq 2000 2000 40000 |
+    sed 's/.*/DELETE FROM t WHERE rowid % 2 AND rowid < &;/; n; s/.*/VACUUM;/')"
 
 fill fts5 "CREATE VIRTUAL TABLE t USING fts5(k, v);" "$add"
 frees "DROP TABLE t;"
