@@ -37,6 +37,8 @@ static sdb_status allocate_reserve(sdb_db *db, uint64_t bytes)
     struct io_op op = {.file = db->room.reserve_file, .kind = IO_ALLOCATE, .size = (size_t)bytes};
     struct io_queue *queue;
 
+    /* If the file has had a name, a power loss could bring that back, with the reserve in it. */
+    TRY(sdb__io_parent_sync(db->io, db->real_path));
     TRY(sdb__io_queue_new(db->io, 1, &queue));
     ASIDE(sdb__io_run(queue, &op, 1));
     const sdb_status status = op.status == SDB_INVALID /* it cannot allocate */
