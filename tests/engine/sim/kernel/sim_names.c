@@ -156,7 +156,9 @@ void sim_machine_lose_power(unsigned number)
     while (machine->changes) {
         const struct name_change *change = machine->changes;
 
-        if (undone && change->from.directory) set_name(&change->from, change->inode);
+        /* A file in a directory that is gone for good would take space, and have no path. */
+        if (undone && change->from.directory && change->from.directory->links)
+            set_name(&change->from, change->inode);
         if (undone && change->to.directory && inode_at(&change->to) == change->inode)
             set_name(&change->to, change->replaced);
         undone -= undone > 0;
