@@ -669,6 +669,13 @@ static sdb_status lock_and_run(struct pipeline *p, struct room_claim *claim)
     return status;
 }
 
+/* A range of an LSM keyspace needs far less room once no merge is running (commit_room.c). */
+static APART void await_compaction(sdb_db *db)
+{
+    (void)pthread_mutex_lock(&db->merge_lock);
+    (void)pthread_mutex_unlock(&db->merge_lock);
+}
+
 static APART sdb_status fail_commit(sdb_db *db, sdb_status status)
 {
     if (status == SDB_FULL) sdb__disk_room_reclaim(db); /* for the blocks of its large values */
@@ -697,6 +704,7 @@ sdb_status sdb__commit_run(struct commit *c)
             sdb__host_committed(db->host, options->session);
         if (c->kind->leave) c->kind->leave(c);
         if (!p.lacks_room) break;
+        if (options->writes && options->writes->range_ops) await_compaction(db);
         status = as_write_failure(sdb__disk_room_recover(db, &claim, attempt));
     }
     if (p.lender) {

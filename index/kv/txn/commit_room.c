@@ -146,6 +146,9 @@ static sdb_status add_range(struct estimate *e, sdb_keyspace *keyspace, const st
 
     if (is_whole_keyspace(op)) e->pages += lsm ? 2 * DROP_PAGES : DROP_PAGES;
     else e->pages += CUT_PAGES * (lsm ? lsm->newest->count + 1 + lsm->has_large : 1);
+    /* While a merge runs, no table is dropped, so each gets a new root (lsm_cut.c). */
+    for (size_t i = 0; lsm && lsm->merge && i < lsm->newest->count; i++)
+        e->pages += lsm->newest->runs[i].count;
     if (lsm && e->has_readers) return add_tombstones(e, keyspace, op);
     return sdb__btree_footprint_cut(&e->footprint, &keyspace->tree, is_whole_keyspace(op));
 }
