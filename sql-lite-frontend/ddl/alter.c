@@ -300,7 +300,7 @@ unsigned sdb__rename_count(struct renaming *r, const char *text, const char *nam
 }
 
 /* What AUTOINCREMENT and ANALYZE remember goes by the table's name. */
-static sdb_status rename_sequence(struct renaming *r)
+static sdb_status rename_in_system_tables(struct renaming *r)
 {
     struct sql_text t = {.allocator = r->stmt->run.allocator};
     sdb_status status;
@@ -322,7 +322,7 @@ static sdb_status rename_all(struct renaming *r)
 {
     struct renamed *users;
 
-    TRY(rename_sequence(r));
+    TRY(rename_in_system_tables(r));
     TRY(sdb__rename_users(r, &users));
     for (const struct table *t = r->stmt->sql->schema->tables; t; t = t->next)
         if (!t->is_view && t->database == r->table->database) TRY(rename_in_table(r, t));

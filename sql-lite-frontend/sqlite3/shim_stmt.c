@@ -7,6 +7,7 @@
 #include <sdb/locking.h>
 
 #include "engine/base/inline.h"
+#include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/sqlite3/bridge.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "sql-lite-frontend/sqlite3/shim_reader.h"
@@ -489,7 +490,8 @@ static INLINE int step(sqlite3_stmt *s)
     bool watches_commit = false;
     sdb_status status;
 
-    if (SELDOM(is_interrupted(s))) {
+    /* The rest of a result of taken messages is ready, and its caller may be in mid-fetch. */
+    if (SELDOM(is_interrupted(s)) && !(s->has_row && sdb__stmt_takes_messages(s->stmt))) {
         if (db->steps || shim_is_reading(db)) return fail_interrupted(s);
         atomic_store(&db->interrupted, false);
     }

@@ -49,6 +49,13 @@ is "$(stat -c %a early.txt late.txt late.bin | xargs)" "600 600 600" \
     "the shell's files are as private as an attached database"
 "$sdb" t.sdb "ATTACH 'created.sdb' AS a; CREATE TABLE a.c AS SELECT 1; ATTACH 'public.sdb' AS b"
 is "$(stat -c %a created.sdb public.sdb | xargs)" "600 644" "ATTACH narrows only a file it creates"
+"$sdb" :memory: ".once rows.txt" "SELECT * FROM csv('600/k.csv')" ".once bytes.txt" \
+    "SELECT length(readfile('600/k.csv'))" 2>/dev/null
+is "$(stat -c %a rows.txt bytes.txt | xargs)" "600 600" "csv() and readfile() are sources too"
+mkdir -m 755 directory
+run "$sdb" t.sdb ".output directory"
+run "$sdb" t.sdb "SELECT writefile('directory', 'x')"
+is "$status:$(stat -c %a directory)" 1:755 "a directory is refused, and keeps its mode"
 "$sdb" imported.sdb ".import --csv 600/k.csv k" 2>/dev/null
 "$sdb" public.sdb ".import --csv 600/k.csv k" 2>/dev/null
 is "$(stat -c %a imported.sdb public.sdb | xargs)" "600 644" ".import narrows only a new database"

@@ -39,6 +39,13 @@ static int create_copy(const struct tool *tool, const char *path, int access)
     return fd;
 }
 
+bool tool_is_directory(const char *path)
+{
+    struct stat about;
+
+    return stat(path, &about) == 0 && S_ISDIR(about.st_mode);
+}
+
 int tool_create_file(const struct tool *tool, const char *path)
 {
     struct stat database;
@@ -46,6 +53,10 @@ int tool_create_file(const struct tool *tool, const char *path)
     int fd = create_copy(tool, path, O_WRONLY);
 
     if (fd >= 0 || errno != EEXIST) return fd;
+    if (tool_is_directory(path)) {
+        errno = EISDIR;
+        return -1;
+    }
     if (inherits && sdb__access_narrow(-1, path, &database) != SDB_OK) {
         tool_note("sdb: %s", sdb_errmsg());
         errno = EPERM;

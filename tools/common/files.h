@@ -12,6 +12,7 @@
 
 /* Whether `path` is the open database, under any name. */
 bool tool_is_database(const struct tool *tool, const char *path);
+bool tool_is_directory(const char *path);
 
 /*
  * Opens `path` for writing and truncates it. Users who cannot read the database lose their access

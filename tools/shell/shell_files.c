@@ -97,7 +97,7 @@ int shell_create_file(const struct shell *shell, const char *path)
 {
     mode_t denied = 0;
 
-    if (!shell->sql) return tool_create_file(shell->tool, path);
+    if (!shell->sql || tool_is_directory(path)) return tool_create_file(shell->tool, path);
     if (sdb__sources_denied(shell->sql, NULL, &denied) == SDB_OK &&
         sdb__sources_narrow(shell->sql, NULL, -1, path) == SDB_OK) {
         const mode_t mask = umask(S_IRWXG | S_IRWXO);

@@ -15,6 +15,7 @@
 #include <unistd.h>
 #include <sdb/function.h>
 
+#include "engine/io/copy_access.h"
 #include "tools/common/regexp_function.h"
 #include "sql-lite-frontend/schema/file_access.h"
 #include "tools/common/source.h"
@@ -57,6 +58,18 @@ static sdb_status check_file_access(sdb_call *call, const char *name)
     return sdb_call_fail(call, SDB_DENIED, sentence);
 }
 
+/* Makes the file of .once or .output as private as one that a function reads. */
+static sdb_status narrow_output(sdb_call *call, const char *path)
+{
+    const struct shell *shell = sdb_call_context(call);
+    struct stat source;
+
+    if (!shell->output.redirected || shell->output.pipe || stat(path, &source) != 0 ||
+        !S_ISREG(source.st_mode))
+        return SDB_OK;
+    return sdb__access_narrow(shell->output.fd, shell->output.target, &source);
+}
+
 /* NULL if there is no such file, as in sqlite3's shell. */
 static sdb_status read_file(sdb_call *call)
 {
@@ -65,7 +78,8 @@ static sdb_status read_file(sdb_call *call)
     sdb_status status = check_file_access(call, "readfile");
 
     if (status != SDB_OK) return status;
-    if (take_string(call, 0, &path) && access(bytebuf_text(&path), F_OK) == 0) {
+    if (take_string(call, 0, &path) && access(bytebuf_text(&path), F_OK) == 0 &&
+        (status = narrow_output(call, bytebuf_text(&path))) == SDB_OK) {
         if (source_open(&source, bytebuf_text(&path), false))
             while (!all.failed && !tool_interrupted() && source_fill(&source))
                 bytebuf_add(&all, source.block, source.have);
@@ -186,6 +200,7 @@ static sdb_status csv_begin(sdb_call *call, struct csv_reading *csv, bool notifi
         status = sdb_import_set(&options, "separator",
                                 take_string(call, 1, &separator) ? bytebuf_text(&separator) : "");
     bytebuf_done(&separator);
+    if (status == SDB_OK) status = narrow_output(call, bytebuf_text(&csv->path));
     if (status != SDB_OK) return status;
     status =
         csv_check(call, csv, sdb_reader_open(bytebuf_text(&csv->path), &options, &csv->reader));

@@ -40,6 +40,13 @@ class TakenMessages(DatabaseTest):
             cursor.fetchall()
         self.assertEqual(self.rest(), "bcdef")
 
+    def test_an_interrupt_between_rows_loses_none(self) -> None:
+        cursor = self.consumer.execute(CONSUME)
+        self.consumer.interrupt()
+        self.assertEqual(cursor.fetchone(), ("a",))
+        cursor.close()
+        self.assertEqual(self.rest(), "bcdef")
+
     def test_a_row_factory_fails_on_the_last_row(self) -> None:
         cursor = self.consumer.execute(CONSUME)
         cursor.row_factory = lambda _, row: {"a": 1, "b": 2}[row[0]]

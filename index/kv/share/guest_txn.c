@@ -245,7 +245,8 @@ static void put_commit(struct wire_out *out, const struct sent_commit *c)
 {
     const struct read_set *reads = &c->txn->reads, *guards = reads->guards;
     const struct phase_request *phase = c->with->phase;
-    const bool deletes_rows = c->txn->writes.deletes_rows && !c->txn->remote.ticket->has_old_owner;
+    const bool deletes_rows =
+        c->writes && c->writes->deletes_rows && !c->txn->remote.ticket->has_old_owner;
 
     sdb__wire_put(out, (c->with->confirm ? COMMIT_PREPARES : 0u) |
                            (deletes_rows ? COMMIT_DELETES_ROWS : 0u) |

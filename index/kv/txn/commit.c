@@ -198,7 +198,8 @@ static sdb_status check_destination(sdb_db *db, bool is_full)
                     "that you still need from this handle, and open the path again", db->path);
     if (!sdb__wal_is_missing(atomic_load(&db->wal))) return SDB_OK;
     return FAIL(SDB_READONLY, "the log %s was deleted or moved while it was in use: close the "
-                "database, which keeps the earlier commits, and open it again", db->wal_folder);
+                "database in every process, which keeps the earlier commits, and open it again",
+                db->wal_folder);
 }
 
 /* ---- admit -------------------------------------------------------------------------------- */
