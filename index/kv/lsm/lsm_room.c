@@ -8,6 +8,7 @@
 #include "index/kv/core/keyspace_hold.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
+#include "index/kv/lsm/lsm_build.h"
 
 enum {
     OVERHEAD_SHARE = 2, /* of keys and values: cells, inner nodes and filters */
@@ -26,7 +27,7 @@ static uint64_t largest_table_bytes(const struct lsm_run *run)
 
 /*
  * A flush copies the memtables. A slice writes about a table of each run, and each run can keep a
- * clipped table whose first part has been copied already.
+ * clipped table whose first part has been copied already. Each new table ends in a partial page.
  */
 static uint64_t room_to_compact(const struct lsm *lsm)
 {
@@ -40,8 +41,10 @@ static uint64_t room_to_compact(const struct lsm *lsm)
         all += run->bytes;
     }
     const uint64_t bytes = flush + (slice < all ? slice : all);
+    const sdb_db *db = lsm->keyspace->db;
 
-    return bytes + bytes / OVERHEAD_SHARE;
+    return bytes + bytes / OVERHEAD_SHARE +
+           bytes / sdb__lsm_table_bytes(db) * sdb__pager_page_size(db->pager);
 }
 
 uint64_t sdb__lsm_room_to_compact(sdb_db *db)
