@@ -14,6 +14,7 @@
 #define FILLED_PATH "/data/filled"
 
 enum { WRITERS_MAX = 3, VALUE_MAX = 20000, DELETE_BATCH = 2, CRASHES_MAX = 3 };
+enum { MEMTABLE_PAGES_MIN = 8 }; /* below that, LSM tables waste most of their pages */
 enum remedy { DELETE_ROWS, DELETE_ALL, DROP_KEYSPACES };
 
 /* A writer's rows are numbered from 0. Those below `acknowledged` are durable. */
@@ -90,6 +91,8 @@ static void open_filled(struct filling *f, bool creates)
     sdb_options options = world_options(0);
 
     options.durability = SDB_DURABILITY_FULL;
+    if (options.lsm_memory_bytes < MEMTABLE_PAGES_MIN * (uint64_t)world_page_size())
+        options.lsm_memory_bytes = MEMTABLE_PAGES_MIN * (uint64_t)world_page_size();
     f->client = (struct client){.name = "the database that fills its disk"};
     REQUIRE(sdb_open(FILLED_PATH, &options, &f->client.db));
     if (creates) {
