@@ -583,7 +583,13 @@ static int lock_and_begin(sqlite3 *db, sdb_stmt *stmt, bool writes, const char *
         else if (writes && (!schema || is_called(db, hold, schema)))
             code = lock_for_use(db, hold, SDB_USE_WRITE);
     }
-    return code == SQLITE_OK ? begin_pending(db) : code;
+    if (code != SQLITE_OK || !shim_has_pending(db)) return code;
+    code = begin_pending(db);
+    /* The new transaction must know that it reads, even if the statement needs only the schema. */
+    for (struct hold *hold = db->holds; stmt && hold && code == SQLITE_OK; hold = hold->next)
+        if (!hold->writes && sdb_stmt_use(stmt, hold->database->db) == SDB_USE_READ)
+            code = lock_for_use(db, hold, SDB_USE_READ);
+    return code;
 }
 
 /* As when a statement starts: an interrupt that was meant for an earlier one ends no wait. */
