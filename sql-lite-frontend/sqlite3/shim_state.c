@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sdb/share.h>
 
 #include "index/kv/core/log_archive.h"
 #include "sql-lite-frontend/sqlite3/shim_place.h"
@@ -299,6 +300,16 @@ int sqlite3_get_autocommit(sqlite3 *db)
 }
 
 /* ---- settings ----------------------------------------------------------------------------- */
+
+/* The busy timeout also bounds the wait for an owner that is stopped. */
+void shim_set_owner_timeout(const sqlite3 *db)
+{
+    enum { OWNER_TIMEOUT_MIN_MS = 1000 }; /* a loaded machine is not a stopped owner */
+    const int ms = db->busy_ms > OWNER_TIMEOUT_MIN_MS ? db->busy_ms : OWNER_TIMEOUT_MIN_MS;
+
+    for (const struct hold *hold = db->holds; hold; hold = hold->next)
+        sdb_share_set_timeout(hold->database->db, db->busy_ms > 0 ? (unsigned)ms : 0);
+}
 
 int sqlite3_busy_timeout(sqlite3 *db, int ms)
 {

@@ -27,7 +27,6 @@
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/shim_place.h"
 
-enum { OWNER_TIMEOUT_MIN_MS = 1000 }; /* a loaded machine is not a stopped owner */
 enum { EXCLUSION_POLL_NS = 5000000 };
 
 bool shim_takes_turns;
@@ -558,15 +557,6 @@ static int begin_pending(sqlite3 *db)
     db->internal = was_internal;
     if (code == SQLITE_OK || sdb_sql_txn(db->sql)) shim_forget_pending(db);
     return code;
-}
-
-/* The busy timeout also bounds the wait for an owner that is stopped. */
-void shim_set_owner_timeout(const sqlite3 *db)
-{
-    const int ms = db->busy_ms > OWNER_TIMEOUT_MIN_MS ? db->busy_ms : OWNER_TIMEOUT_MIN_MS;
-
-    for (const struct hold *hold = db->holds; hold; hold = hold->next)
-        sdb_share_set_timeout(hold->database->db, db->busy_ms > 0 ? (unsigned)ms : 0);
 }
 
 /* Takes the locks that `stmt` needs. If that is NULL, `schema` tells what is written. */

@@ -15,7 +15,7 @@ fill()
     name=$1
     echo "$2" >fill0.sql
     for count in 1000 100 10 1; do
-        yes "$3 generate_series(1, $count);" | head -n 5000 >"fill$((5 - ${#count})).sql"
+        yes "$3 generate_series(1, $count);" | head -n 50000 >"fill$((5 - ${#count})).sql"
     done
 }
 

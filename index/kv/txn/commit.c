@@ -128,6 +128,7 @@
 #include "index/kv/core/value_packing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/lsm/lsm_room.h"
+#include "index/kv/txn/commit_destination.h"
 #include "index/kv/txn/commit_room.h"
 #include "index/kv/txn/write_probe.h"
 #include "index/kv/writeset/spill_values.h"
@@ -155,51 +156,6 @@ static inline sdb_durability durability_of(const struct commit *c)
 {
     return c->options->durability == SDB_DURABILITY_DEFAULT ? c->db->options.durability
                                                             : c->options->durability;
-}
-
-static sdb_status check_contents(sdb_db *db)
-{
-    return sdb__io_is_direct(db->file) ? sdb__pager_check_file_if_due(db->pager)
-                                       : sdb__pager_check_file(db->pager);
-}
-
-static void check_current_segment(void *context)
-{
-    sdb_db *db = context;
-    struct wal *wal = atomic_load(&db->wal);
-
-    if (wal) sdb__wal_check_current(wal);
-}
-
-static APART sdb_status check_file_and_archive(sdb_db *db)
-{
-    struct wal *wal = atomic_load(&db->wal);
-
-    TRY(check_contents(db));
-    if (wal) sdb__wal_check_start(wal, atomic_load(&db->checkpoint_lsn));
-    check_current_segment(db);
-    sdb__pager_check_path(db->pager);
-    TRY(sdb__log_archive_check_shipper(db));
-    db->file_checked_ms = db->commit_ms;
-    return SDB_OK;
-}
-
-/*
- * A later open of the path would not find a commit in a file or a log that has been overwritten,
- * replaced or deleted. Commits in quick succession share one check, and so need no system call.
- */
-static sdb_status check_destination(sdb_db *db, bool is_full)
-{
-    if (db->commit_ms != db->file_checked_ms) TRY(check_file_and_archive(db));
-    else if (is_full && !sdb__io_is_direct(db->file)) check_current_segment(db);
-    else sdb__pager_check_links_after_pause(db->pager, check_current_segment, db);
-    if (sdb__pager_has_lost_path(db->pager))
-        return FAIL(SDB_READONLY, "%s was deleted or replaced while it was open: read the data "
-                    "that you still need from this handle, and open the path again", db->path);
-    if (!sdb__wal_is_missing(atomic_load(&db->wal))) return SDB_OK;
-    return FAIL(SDB_READONLY, "the log %s was deleted or moved while it was in use: close the "
-                "database in every process, which keeps the earlier commits, and open it again",
-                db->wal_folder);
 }
 
 /* ---- admit -------------------------------------------------------------------------------- */
@@ -345,7 +301,8 @@ static sdb_status admit(struct pipeline *p)
     const struct write_set *writes = p->commit->options->writes;
 
     TRY(sdb__commit_admit(db));
-    if (durability_of(p->commit) == SDB_DURABILITY_FULL && !db->is_memory) TRY(check_contents(db));
+    if (durability_of(p->commit) == SDB_DURABILITY_FULL && !db->is_memory)
+        TRY(sdb__commit_check_contents(db));
     if (!writes) return SDB_OK;
     if (writes->count > QUIET_MOST && !db->shared && sdb__share_has_others(db))
         db_expect_readers(db);
@@ -391,7 +348,7 @@ static sdb_status validate(struct pipeline *p)
 
     TRY(db_may_commit(db));
     TRY(sdb__commit_set_time(db, writes));
-    TRY(check_destination(db, durability_of(c) == SDB_DURABILITY_FULL));
+    TRY(sdb__commit_check_destination(db, durability_of(c) == SDB_DURABILITY_FULL));
     TRY(c->kind->validate(c));
     add_set(body, c->catalog);
     add_set(body, writes);

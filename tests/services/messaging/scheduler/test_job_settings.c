@@ -284,6 +284,16 @@ START_TEST(job_with_a_removed_setting_runs_with_a_warning)
 }
 END_TEST
 
+START_TEST(a_job_may_not_discard_messages)
+{
+    ask("SELECT queue_create('q'); SELECT queue_send('q', 'a')");
+    schedule("SELECT body FROM queue_receive(''q'')");
+    work(NULL, NULL);
+    ck_assert_ptr_nonnull(strstr(report, "a job could drop the messages"));
+    ck_assert_str_eq(ask("SELECT body || ' ' || attempts FROM queue_receive('q')"), "a 1");
+}
+END_TEST
+
 START_TEST(scheduling_again_drops_a_removed_setting)
 {
     static const char when[] = "\"every\": \"1s\"";
@@ -439,6 +449,7 @@ int main(void)
                         sizeof removed_settings / sizeof *removed_settings);
     tcase_add_test(all, scheduling_again_drops_a_removed_setting);
     tcase_add_test(all, settings_of_another_definition_are_ignored);
+    tcase_add_test(all, a_job_may_not_discard_messages);
     tcase_add_test(all, settings_give_no_rights);
     tcase_add_loop_test(all, a_job_is_stored_sql, 0, 2);
     tcase_add_loop_test(all, schema_is_untrusted_if_either_connection_says_so, 0, 2);

@@ -288,16 +288,6 @@ START_TEST(slow_failure_is_not_a_misfire)
 }
 END_TEST
 
-START_TEST(a_job_may_not_discard_messages)
-{
-    query("SELECT queue_send('q', 'a')");
-    SCHEDULE(.target = "SELECT body FROM queue_receive('q')");
-    run_at(0);
-    EXPECT_JOB("error LIKE '%a job could drop the messages%'", "1");
-    EXPECT("SELECT body, attempts FROM queue_receive('q')", "a 1");
-}
-END_TEST
-
 START_TEST(endless_sql_times_out)
 {
     SCHEDULE(.target = LOG "; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) "
@@ -691,7 +681,6 @@ int main(void)
     tcase_add_test(jobs, runner_reports_warnings_and_each_failure);
     tcase_add_test(jobs, slow_failure_is_not_a_misfire);
     tcase_add_test(jobs, endless_sql_times_out);
-    tcase_add_test(jobs, a_job_may_not_discard_messages);
     tcase_add_test(jobs, sql_cannot_leave_its_transaction_or_the_database);
     tcase_add_loop_test(jobs, conflict_repeats_sql_and_deletion_undoes_it, 0, 2);
     tcase_add_test(jobs, expired_lease_is_taken_over_and_fenced);
