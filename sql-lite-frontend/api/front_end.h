@@ -24,6 +24,8 @@ bool sdb__sql_is_in_begin(const sdb_sql *sql);
 bool sdb__sql_has_readers(const sdb_sql *sql);
 /* After a write has failed with SDB_CONFLICT: whether such a reader is a cause. */
 bool sdb__sql_has_stale_read(const sdb_sql *sql);
+/* sdb_sql_admit for a front end's own look at the schema, which is not a read of the program. */
+SDB_MUST_USE sdb_status sdb__sql_admit_schema_read(sdb_sql *sql, const sdb_db *db);
 /* Runs BEGIN, usually without preparing it. The authorizer need not be called. */
 SDB_MUST_USE sdb_status sdb__sql_run_begin(sdb_sql *sql);
 

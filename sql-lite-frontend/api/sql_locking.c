@@ -256,6 +256,15 @@ sdb_status sdb_sql_admit(sdb_sql *sql, const sdb_db *db, sdb_use use)
     return SDB_OK;
 }
 
+sdb_status sdb__sql_admit_schema_read(sdb_sql *sql, const sdb_db *db)
+{
+    const unsigned unread = sdb__locking_unread(sql);
+
+    TRY(sdb_sql_admit(sql, db, SDB_USE_READ));
+    sdb__locking_keep_unread(sql, unread);
+    return SDB_OK;
+}
+
 static inline bool may_read_now(const struct sdb_sql *sql, int place)
 {
     const struct database *d = &sql->databases[place];

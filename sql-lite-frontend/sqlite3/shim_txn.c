@@ -272,7 +272,9 @@ static int await_admission(sqlite3 *db, sdb_sql *sql, const sdb_db *handle, sdb_
                            struct busy_wait *wait)
 {
     for (;;) {
-        const sdb_status status = sdb_sql_admit(sql, handle, use);
+        const sdb_status status = db->internal && use == SDB_USE_READ
+                                      ? sdb__sql_admit_schema_read(sql, handle)
+                                      : sdb_sql_admit(sql, handle, use);
 
         if (status == SDB_OK) return SQLITE_OK;
         if (status != SDB_BUSY || sdb_errno() == ETIMEDOUT) return shim_note(db, status);

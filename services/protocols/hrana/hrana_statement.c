@@ -16,7 +16,6 @@
 #include "services/protocols/hrana/hrana_session.h"
 #include "sql-lite-frontend/api/front_end.h"
 #include "sql-lite-frontend/parse/token.h"
-#include "sql-lite-frontend/schema/connection.h"
 
 #define RESULT_SAVEPOINT "sdb_hrana_result"
 
@@ -195,16 +194,6 @@ static sdb_status bind_arguments(struct hrana_session *session, const struct hra
     return SDB_OK;
 }
 
-/* A transaction that has read nothing moves to the newest commit, and so to its schema. */
-static sdb_status see_newest_schema(sdb_sql *sql, const sdb_db *db)
-{
-    const unsigned unread = sdb__locking_unread(sql);
-
-    TRY(sdb_sql_admit(sql, db, SDB_USE_READ));
-    sdb__locking_keep_unread(sql, unread);
-    return SDB_OK;
-}
-
 static sdb_status prepare_step(struct hrana_session *session, const struct hrana_step *step,
                                sdb_slice sql)
 {
@@ -214,8 +203,9 @@ static sdb_status prepare_step(struct hrana_session *session, const struct hrana
     sdb_status status;
     const bool only_reads = !session->is_writing && hrana_in_transaction(session);
 
+    /* A transaction that has read nothing moves to the newest commit, and so to its schema. */
     if (only_reads && statement->verb != HRANA_ROLLBACK)
-        TRY(see_newest_schema(session->connection->sql, server->db));
+        TRY(sdb__sql_admit_schema_read(session->connection->sql, server->db));
     TRY(sdb_stmt_prepare(session->connection->sql, sql.data, sql.size, &statement->stmt,
                          &statement->size));
     if (!statement->stmt)
