@@ -76,7 +76,8 @@ frees "$(seq 2000 2000 40000 |
 fill fts5 "CREATE VIRTUAL TABLE t USING fts5(k, v);" "$add"
 frees "DROP TABLE t;"
 frees "DELETE FROM t;"
-frees "$(batches "$oldest")"
+# Small deletions succeed, but their entries stay in the index until a merge finds room.
+frees "$(batches "$oldest") DELETE FROM t;"
 fill vector "CREATE TABLE t(e VECTOR(3), v TEXT) STRICT; CREATE INDEX i ON t USING vector(e);" \
     "INSERT INTO t SELECT json_array(random() % 999, random() % 999, value), $text FROM"
 frees "DELETE FROM t;"
