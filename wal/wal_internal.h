@@ -90,7 +90,7 @@ struct wal {
     uint64_t skipped;  /* see wal_options */
     uint64_t usual_segment_bytes;
     _Atomic uint64_t segment_bytes; /* the same, or less; changed under the mutex */
-    _Atomic bool saves_space;       /* no segment is made ahead; likewise */
+    _Atomic bool saves_space;       /* no segment is preallocated; changed under the mutex */
     char *archive; /* NULL: none */
     struct wal_statement statement; /* for the archive; belongs to the thread that trims */
     bool packing;  /* records are packed */

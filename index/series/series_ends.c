@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * series_ends.c: the last time of each series that a transaction appends to.
+ * series_ends.c: the newest timestamp of each series that a transaction appends to.
  *
  * A lookup in storage lists all pending chunks of its series, and nothing compacts those of an open
  * transaction. So a transaction that flushes n times would list n^2 / 2 chunks. A row after the end

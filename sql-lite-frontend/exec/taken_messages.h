@@ -12,8 +12,8 @@
  *
  * Such a commit takes the write lock, if the connection uses locks. If the lock stays busy, the
  * give-back is tried again at the connection's next write or end of a transaction. A connection
- * that closes cannot wait any longer, and writes without the lock: a conflict is reported to its
- * holder, whereas lost messages would be reported to nobody.
+ * that closes cannot wait any longer, and writes without the lock. The lock's holder may then get
+ * a conflict, which is better than losing the messages without an error.
  */
 #ifndef SDB_SQL_EXEC_TAKEN_MESSAGES_H
 #define SDB_SQL_EXEC_TAKEN_MESSAGES_H
