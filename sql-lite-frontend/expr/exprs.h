@@ -93,4 +93,11 @@ static inline struct expr *conjunction(struct parse *p, struct expr *x, struct e
     return x && y ? sdb__parse_binary(p, OP_AND, x, y) : x ? x : y;
 }
 
+static inline bool items_have(const struct items *list, const struct expr *x)
+{
+    for (const struct item *i = list->first; i; i = i->next)
+        if (sdb__expr_same(i->expr, x)) return true;
+    return false;
+}
+
 #endif

@@ -184,13 +184,6 @@ static inline struct expr *result_at(const struct select *core, int column)
     return i->expr;
 }
 
-static inline bool items_have(const struct items *list, const struct expr *x)
-{
-    for (const struct item *i = list->first; i; i = i->next)
-        if (sdb__expr_same(i->expr, x)) return true;
-    return false;
-}
-
 /* Does it give one row for each that its WHERE leaves? */
 static inline bool select_keeps_rows(const struct select *s)
 {

@@ -140,23 +140,17 @@ static bool results_are_covered(const struct select *core, covers_fn *covers)
     return true;
 }
 
-static bool is_among(const struct items *items, const struct expr *x)
-{
-    for (const struct item *i = items->first; i; i = i->next)
-        if (sdb__expr_same(i->expr, x)) return true;
-    return false;
-}
-
 static bool is_grouped_or_aggregated(const struct select *core, const struct expr *x)
 {
-    return (x->kind == EXPR_CALL && x->owner == core && !x->window) || is_among(&core->group, x);
+    return (x->kind == EXPR_CALL && x->owner == core && !x->window) ||
+           items_have(&core->group, x);
 }
 
 /* A call that writes, or what the select passes to one. */
 static bool is_written(const struct select *core, const struct expr *x)
 {
     for (const struct item *i = core->result.first; i; i = i->next)
-        if (sdb__builtin_writes(i->expr) && is_among(&i->expr->list, x)) return true;
+        if (sdb__builtin_writes(i->expr) && items_have(&i->expr->list, x)) return true;
     return sdb__builtin_writes(x);
 }
 

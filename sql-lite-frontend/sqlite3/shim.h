@@ -520,6 +520,8 @@ write_turn_fn shim_txn_write_turn;
 /* A database comes to a connection, before its snapshot; and goes. It need not have come. */
 void shim_txn_join(sqlite3 *db, struct hold *hold, struct database *database);
 void shim_txn_leave(sqlite3 *db, struct hold *hold);
+/* Returns NULL if the connection has no hold on that database. */
+struct hold *shim_find_hold(const sqlite3 *db, const sdb_db *handle);
 /*
  * Behind each step: others may write if the transaction has ended, or the statement that first
  * wanted to write has not `changed` anything.

@@ -137,10 +137,9 @@ void shim_wal_note_commits(const sqlite3 *db, bool is_after)
 
     for (unsigned i = 0; hook && i < WAL_DATABASES_MAX && sdb_sql_database(db->sql, i, &handle);
          i++) {
-        const struct hold *hold = db->holds;
+        const struct hold *hold = shim_find_hold(db, handle);
         sdb_stats stats = {.size = sizeof stats};
 
-        while (hold && hold->database->db != handle) hold = hold->next;
         if (!hold || !hold->writes || !hold->database->file || sdb_stat(handle, &stats) != SDB_OK)
             continue;
         if (is_after && stats.commit_sequence != hook->commits[i])

@@ -299,6 +299,14 @@ int sqlite3_get_autocommit(sqlite3 *db)
     return !db->sql || (!shim_has_pending(db) && !sdb_sql_txn(db->sql));
 }
 
+struct hold *shim_find_hold(const sqlite3 *db, const sdb_db *handle)
+{
+    struct hold *hold = db->holds;
+
+    while (hold && hold->database->db != handle) hold = hold->next;
+    return hold;
+}
+
 /* ---- settings ----------------------------------------------------------------------------- */
 
 /* The busy timeout also bounds the wait for an owner that is stopped. */

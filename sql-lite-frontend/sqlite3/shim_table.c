@@ -38,7 +38,8 @@ static int run_all(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *conte
 {
     int code = SQLITE_OK;
 
-    while (*text && code == SQLITE_OK) {
+    if (!shim_is_inherited(db)) shim_note_ok(db);
+    while (text && *text && code == SQLITE_OK) {
         sqlite3_stmt *s;
 
         code = sqlite3_prepare_v2(db, text, -1, &s, &text);
@@ -70,9 +71,7 @@ int sqlite3_exec(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *context
     if (error) *error = NULL;
     if (!db || !db->sql) return SQLITE_MISUSE;
     shim_lock(db);
-    if (!shim_is_inherited(db)) shim_note_ok(db);
-    code = run_all(db, text ? text : "", fn, context,
-                   fn ? NULL : "sqlite3_exec() without a callback");
+    code = run_all(db, text, fn, context, fn ? NULL : "sqlite3_exec() without a callback");
     if (code != SQLITE_OK && error) *error = sqlite3_mprintf("%s", sqlite3_errmsg(db));
     shim_unlock(db);
     return code;
@@ -146,9 +145,8 @@ int sqlite3_get_table(sqlite3 *db, const char *text, char ***out_cells, int *out
     if (!db || !db->sql || !out_cells) return SQLITE_MISUSE;
     shim_lock(db);
     g.table = shim_new(sizeof *g.table);
-    if (!shim_is_inherited(db)) shim_note_ok(db);
     if (g.table)
-        code = run_all(db, text ? text : "", add_row, &g, "sqlite3_get_table()");
+        code = run_all(db, text, add_row, &g, "sqlite3_get_table()");
     else
         g.code = SQLITE_NOMEM;
     if (g.code)

@@ -408,12 +408,11 @@ sdb_status shim_txn_write_turn(void *context, sdb_db *handle, sdb_status (*write
                                void *job)
 {
     sqlite3 *db = context;
-    struct hold *hold = db->holds;
+    struct hold *hold = shim_find_hold(db, handle);
     struct busy_wait wait = {{0, 0}, 0};
     struct expiry_hold expiry = {0};
     struct wait_scope waits;
 
-    while (hold && hold->database->db != handle) hold = hold->next;
     assert(hold); /* the temporary database has none, and no messages either */
     if (hold->writes) db->may_have_committed = true;
     if (hold->writes || hold->is_committing) return write(job);

@@ -517,14 +517,10 @@ static int note_any_row(void *out_has_row, sdb_stmt *row)
     return 0;
 }
 
-/* For an export of the whole database. */
-static int refuse_partial_export(const struct export *job)
+static int require_no_tables(const struct export *job)
 {
     sdb_sql *sql = NULL;
     bool has_table = false;
-
-    if (!rows_format_is_mdb(job->format)) return kinds_require_whole(job->tool, job->db, job->args);
-    if (args_has(job->args, OPTION_PARTIAL)) return STATUS_DONE;
     sdb_status status = sdb_sql_open(job->db, NULL, &sql);
 
     if (status == SDB_OK)
@@ -533,7 +529,7 @@ static int refuse_partial_export(const struct export *job)
     const int done = status == SDB_OK ? STATUS_DONE : tool_fail_status(job->tool, status);
 
     sdb_sql_close(sql);
-    if (done || !has_table) return done ? done : kinds_require_whole(job->tool, job->db, job->args);
+    if (done || !has_table) return done;
     return tool_fail(job->tool, "LMDB's format cannot hold the database's tables; use --format "
                      "dump, or add --partial to export only the keyspaces");
 }
@@ -614,7 +610,9 @@ int export_from(struct tool *tool, sdb_db *db, const struct args *args, const ch
                    ? STATUS_MISUSED : export_table(tool, db, args, table, target);
     done = take_options(&job, keyspace);
     if (!done && sdb__db_require_whole(db) != SDB_OK) done = tool_fail_status(tool, SDB_INVALID);
-    if (!done && !keyspace) done = refuse_partial_export(&job);
+    if (!done && !keyspace && rows_format_is_mdb(job.format) && !args_has(args, OPTION_PARTIAL))
+        done = require_no_tables(&job);
+    if (!done && !keyspace) done = kinds_require_whole(tool, db, args);
     job.out.limit = (size_t)16 << 30;
     if (!done && job.format == FORMAT_SQLITE) {
         done = sqlitefile_export(tool, db, target, args_has(args, OPTION_FORCE),

@@ -13,9 +13,9 @@
 #include <dirent.h>
 #include <limits.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "tools/commands/data.h"
+#include "tools/common/files.h"
 #include "tools/shell/shell.h"
 
 /* Copies word number `index` (cut at white space) of line[0…size) into `out`. */
@@ -104,7 +104,6 @@ static void offer_files(struct candidates *out, const char *typed, size_t size, 
     folder = opendir(path);
     out->is_quoted = quote;
     while (folder && (entry = readdir(folder)) != NULL) {
-        struct stat about;
         size_t end;
 
         if (strncmp(entry->d_name, name, strlen(name)) != 0) continue;
@@ -112,7 +111,7 @@ static void offer_files(struct candidates *out, const char *typed, size_t size, 
         /* A name that would end the word or the quotes cannot be inserted as it is. */
         if (strpbrk(entry->d_name, quote == '"' ? "\"\\\n" : quote ? "'\n" : " \t\n")) continue;
         end = (size_t)snprintf(path, sizeof path, "%.*s%s", folder_size, prefix, entry->d_name);
-        path[end] = stat(path, &about) == 0 && S_ISDIR(about.st_mode) ? '/' : quote;
+        path[end] = tool_is_directory(path) ? '/' : quote;
         path[end + 1] = '\0';
         candidates_offer(out, prefix, path);
     }

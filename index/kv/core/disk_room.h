@@ -48,6 +48,12 @@ struct room_claim {
     bool uses_reserve; /* it would not have fitted at ROOM_ADD */
 };
 
+/* a - b, or 0 if b is larger. */
+static inline uint64_t excess(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
 /* Subtracts from the credit, if that suffices. Under commit_lock. */
 static inline bool disk_room_spend(sdb_db *db, uint64_t bytes)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* disk_room_state.h: what a handle knows of its disk's free space (upkeep/disk_room.h). */
+/* disk_room_state.h: what a handle knows of its disk's free space (disk_room.h). */
 #ifndef SDB_INDEX_KV_CORE_DISK_ROOM_STATE_H
 #define SDB_INDEX_KV_CORE_DISK_ROOM_STATE_H
 

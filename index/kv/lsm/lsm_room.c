@@ -47,6 +47,11 @@ static uint64_t room_to_compact(const struct lsm *lsm)
            bytes / sdb__lsm_table_bytes(db) * sdb__pager_page_size(db->pager);
 }
 
+static bool is_live_lsm(const sdb_keyspace *keyspace)
+{
+    return keyspace->lsm && !atomic_load(&keyspace->dropped);
+}
+
 uint64_t sdb__lsm_room_to_compact(sdb_db *db)
 {
     uint64_t most = 0;
@@ -54,17 +59,11 @@ uint64_t sdb__lsm_room_to_compact(sdb_db *db)
     ASSERT_HELD(&db->commit_lock);
     for (size_t i = 0; i < db->keyspace_count; i++) {
         const sdb_keyspace *keyspace = db->keyspaces[i];
-        const uint64_t bytes =
-            keyspace->lsm && !atomic_load(&keyspace->dropped) ? room_to_compact(keyspace->lsm) : 0;
+        const uint64_t bytes = is_live_lsm(keyspace) ? room_to_compact(keyspace->lsm) : 0;
 
         if (bytes > most) most = bytes;
     }
     return most;
-}
-
-static bool is_live_lsm(const sdb_keyspace *keyspace)
-{
-    return keyspace->lsm && !atomic_load(&keyspace->dropped);
 }
 
 static bool has_many_tombstones(sdb_keyspace *keyspace)

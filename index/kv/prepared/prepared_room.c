@@ -27,11 +27,15 @@ bool sdb__prepared_is_decided(const sdb_db *db, const struct write_set *writes)
     return p && p->phase != PHASE_PREPARE;
 }
 
+static bool is_claiming(const struct prepared_txn *p, const struct room_claim *claim)
+{
+    return claim->writes && p->running == claim->writes;
+}
+
 static bool has_promise(const struct prepared_txn *p, const struct room_claim *claim)
 {
     if (MUTANT(last_phase_has_no_room) || p->is_damaged) return false;
-    return claim->writes && p->running == claim->writes ? p->phase == PHASE_PREPARE
-                                                        : p->holds_locks;
+    return is_claiming(p, claim) ? p->phase == PHASE_PREPARE : p->holds_locks;
 }
 
 /* Adds all but the pages of the changes. A large last phase is spilled before it is logged. */
@@ -95,7 +99,7 @@ static sdb_status each_change(void *source, op_visit_fn visit, void *context)
 static uint64_t count_page_bytes(sdb_db *db, const struct prepared_txn *p,
                                  const struct room_claim *claim)
 {
-    struct stored_changes changes = {db, p, .is_own = claim->writes && p->running == claim->writes};
+    struct stored_changes changes = {db, p, .is_own = is_claiming(p, claim)};
     struct room_claim last_phase = {0};
     sdb_status status;
 

@@ -37,11 +37,6 @@ static uint64_t lesser(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-static uint64_t excess(uint64_t a, uint64_t b)
-{
-    return a > b ? a - b : 0;
-}
-
 uint64_t sdb__disk_room_reserve(uint64_t page, uint64_t content, enum room_level level)
 {
     const uint64_t small =
@@ -80,11 +75,17 @@ static uint64_t log_growth(struct wal *wal, uint64_t bytes)
     return wal ? sdb__wal_growth_bytes(wal, bytes) : UINT64_C(2) * WAL_SEGMENT_LEAST;
 }
 
+/* For the next checkpoint, and for a new log. */
+static uint64_t owed_without_claim(const struct disk_use *use)
+{
+    return use->unwritten_bytes + use->map_bytes + log_growth(NULL, 0);
+}
+
 uint64_t sdb__disk_room_spare(sdb_db *db)
 {
     const struct disk_use use = sdb__pager_disk_use(db->pager);
     const uint64_t reserve = reserve_bytes(db, &use, sdb__pager_content_bytes(db->pager), ROOM_ADD);
-    const uint64_t owed = use.unwritten_bytes + use.map_bytes + log_growth(NULL, 0);
+    const uint64_t owed = owed_without_claim(&use);
 
     return excess(sdb__io_free_space(db->file),
                   owed + excess(reserve, db->room.reserve_file_bytes)) / 2;
@@ -295,7 +296,7 @@ void sdb__disk_room_after_checkpoint(sdb_db *db, sdb_status status, bool is_last
     const uint64_t content = sdb__pager_content_bytes(db->pager);
 
     sdb__disk_reserve_adjust(db, reserve_bytes(db, &use, content, ROOM_MIXED),
-                             use.unwritten_bytes + use.map_bytes + log_growth(NULL, 0));
+                             owed_without_claim(&use));
 }
 
 /* A replay writes what was in the cache, and what the file's gaps hold. It may use holes for it. */

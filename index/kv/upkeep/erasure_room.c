@@ -32,11 +32,6 @@ struct room {
     uint64_t limit_bytes; /* that the file may use beyond used_bytes (RLIMIT_FSIZE) */
 };
 
-static uint64_t minus(uint64_t a, uint64_t b)
-{
-    return a > b ? a - b : 0;
-}
-
 /* An engine may hold locks here, so it asks only its pager. */
 static sdb_status read_sizes(sdb_db *db, sdb_stats *out_stats)
 {
@@ -63,19 +58,19 @@ static sdb_status measure_room(sdb_db *db, struct room *out_room)
 
     *out_room = (struct room){
         .free_bytes = sdb__io_free_space(db->file),
-        .gap_bytes = minus(stats.file_bytes, stats.used_bytes + stats.hole_bytes),
+        .gap_bytes = excess(stats.file_bytes, stats.used_bytes + stats.hole_bytes),
         .used_bytes = stats.used_bytes,
         .dirty_bytes = stats.dirty_pages * stats.page_size,
         .page_size = stats.page_size,
-        .limit_bytes = has_limit ? minus(limit.rlim_cur, stats.used_bytes) : UINT64_MAX};
+        .limit_bytes = has_limit ? excess(limit.rlim_cur, stats.used_bytes) : UINT64_MAX};
     return SDB_OK;
 }
 
 /* The bytes that checkpoints can store beyond the dirty pages, in `disk_bytes` of the disk. */
 static uint64_t page_room(const struct room *room, uint64_t disk_bytes)
 {
-    return minus(disk_bytes < room->limit_bytes ? disk_bytes : room->limit_bytes,
-                 room->dirty_bytes);
+    return excess(disk_bytes < room->limit_bytes ? disk_bytes : room->limit_bytes,
+                  room->dirty_bytes);
 }
 
 /* The same after commits of `bytes` have been logged and archived. */
@@ -87,7 +82,7 @@ static uint64_t page_room_beside_log(const sdb_db *db, const struct room *room, 
     const uint64_t reserve = sdb__disk_room_reserve(room->page_size, room->used_bytes, ROOM_ADD);
 
     return page_room(room,
-                     minus(room->free_bytes, log + log / SPARE_SHARE + SPARE_LOG_BYTES + reserve));
+                     excess(room->free_bytes, log + log / SPARE_SHARE + SPARE_LOG_BYTES + reserve));
 }
 
 sdb_status sdb__erasure_room(sdb_db *db, uint64_t *out_bytes)

@@ -305,8 +305,7 @@ static int find_column(const struct measurement *m, sdb_slice name, int guess)
         memcmp(m->columns[guess].name, name.data, name.size) == 0)
         return guess;
     for (size_t i = 0; i < m->column_count; i++)
-        if (m->columns[i].name_size == name.size &&
-            ascii_ncasecmp(m->columns[i].name, name.data, name.size) == 0)
+        if (is_same_name((sdb_slice){m->columns[i].name, m->columns[i].name_size}, name))
             return (int)i;
     return -1;
 }

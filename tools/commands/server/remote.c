@@ -89,6 +89,15 @@ int remote_connect_with(struct tool *tool, const struct args *args,
     return STATUS_FAILED;
 }
 
+sdb_status remote_send_statement(sdb_client *client, sdb_client_statement statement, unsigned flags)
+{
+    const sdb_client_query query = {.size = sizeof query, .statements = &statement, .count = 1,
+                                    .flags = flags};
+    const sdb_status status = sdb_client_send(client, &query);
+
+    return status == SDB_OK ? sdb_client_next_result(client) : status;
+}
+
 sdb_status remote_query_reply(sdb_slice reply, const char *select, sdb_row_fn fn, void *context)
 {
     sdb_db *db = NULL;

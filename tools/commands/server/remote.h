@@ -20,6 +20,9 @@ int remote_options(const struct tool *tool, const struct args *args, char text[R
 int remote_connect(struct tool *tool, const struct args *args, sdb_client **out_client);
 int remote_connect_with(struct tool *tool, const struct args *args,
                         const sdb_client_options *options, sdb_client **out_client);
+/* Runs one statement, and moves to its result. `flags` are those of sdb_client_query. */
+sdb_status remote_send_statement(sdb_client *client, sdb_client_statement statement,
+                                 unsigned flags);
 
 /* Reads a server's reply with the JSON functions of SQL. `select` gets it as its parameter. */
 sdb_status remote_query_reply(sdb_slice reply, const char *select, sdb_row_fn fn, void *context);

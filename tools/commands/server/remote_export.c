@@ -200,14 +200,13 @@ static sdb_status bind_received_value(sdb_stmt *stmt, unsigned number, sdb_clien
 static sdb_status send_read_only(sdb_client *client, struct bytebuf *text)
 {
     const sdb_client_statement statement = {bytebuf_text(text), NULL};
-    const sdb_client_query query = {.size = sizeof query, .statements = &statement, .count = 1,
-                                    .flags = SDB_CLIENT_READ_ONLY};
-    const sdb_status status = text->failed ? SDB_NOMEM : sdb_client_send(client, &query);
+    const sdb_status status =
+        text->failed ? SDB_NOMEM : remote_send_statement(client, statement, SDB_CLIENT_READ_ONLY);
 
     if (status == SDB_READONLY)
         return FAIL(status, "--query must be read-only; to export messages that it takes, insert "
                     "them into a table first");
-    return status == SDB_OK ? sdb_client_next_result(client) : status;
+    return status;
 }
 
 static sdb_status copy_result(const struct remote_transfer *transfer, struct result_copy *copy,

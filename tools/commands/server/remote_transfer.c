@@ -82,12 +82,9 @@ sdb_status remote_send_sql(sdb_client *client, const struct bytebuf *text,
                            const struct bytebuf *params)
 {
     const sdb_client_statement statement = {bytebuf_text(text), params ? params->data : NULL};
-    const sdb_client_query query = {.size = sizeof query, .statements = &statement, .count = 1};
-    sdb_status status;
 
     if (text->failed || (params && params->failed)) return SDB_NOMEM;
-    status = sdb_client_send(client, &query);
-    return status == SDB_OK ? sdb_client_next_result(client) : status;
+    return remote_send_statement(client, statement, 0);
 }
 
 bool remote_outcome_is_unknown(sdb_status status)

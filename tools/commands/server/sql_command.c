@@ -56,15 +56,6 @@ static void add_params(struct bytebuf *json, const struct result *result)
     }
 }
 
-static sdb_status send_statement(sdb_client *client, const char *sql, const char *params)
-{
-    const sdb_client_statement statement = {sql, params};
-    const sdb_client_query query = {.size = sizeof query, .statements = &statement, .count = 1};
-    const sdb_status status = sdb_client_send(client, &query);
-
-    return status == SDB_OK ? sdb_client_next_result(client) : status;
-}
-
 static sdb_status start_remote(const struct result *result, const char *sql)
 {
     struct bytebuf json = {0};
@@ -72,9 +63,9 @@ static sdb_status start_remote(const struct result *result, const char *sql)
 
     add_params(&json, result);
     bytebuf_add_byte(&json, ']');
-    const char *params = bytebuf_text(&json);
+    const sdb_client_statement statement = {sql, bytebuf_text(&json)};
 
-    status = json.failed ? SDB_NOMEM : send_statement(result->client, sql, params);
+    status = json.failed ? SDB_NOMEM : remote_send_statement(result->client, statement, 0);
     bytebuf_done(&json);
     return status;
 }
@@ -164,7 +155,9 @@ static void give_back_unwritten(const struct tool *tool, const struct result *re
         (void)tool_fail(tool, "messages were taken but not received: %s", sdb_errmsg());
     status = list.failed ? SDB_NOMEM : SDB_OK;
     for (size_t at = 0; status == SDB_OK && at < list.size; at += strlen(list.data + at) + 1) {
-        status = send_statement(result->client, result->take->give_back, list.data + at);
+        const sdb_client_statement statement = {result->take->give_back, list.data + at};
+
+        status = remote_send_statement(result->client, statement, 0);
         while (status == SDB_OK) status = next_row(result);
         /* A stale receipt is a constraint error: that message has already come back. */
         if (status == SDB_END || status == SDB_CONSTRAINT) status = SDB_OK;
