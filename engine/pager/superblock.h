@@ -24,7 +24,7 @@
  * migrated (docs/format/sql.md). Each version above SQL_SEMANTICS_NAMED has a bit, from 30 down.
  */
 enum {
-    SQL_SEMANTICS_VERSION = 6,
+    SQL_SEMANTICS_VERSION = 7,
     SQL_SEMANTICS_NAMED = 6,
     FEATURES_SQL_LATER_SEMANTICS =
         INT32_MAX - (INT32_MAX >> (SQL_SEMANTICS_VERSION - SQL_SEMANTICS_NAMED))
