@@ -62,6 +62,29 @@ spares_open_transaction() {
     expect_sum 111
 }
 
+# The migration waits for the process of the previous release, which keeps working.
+waits_with_migration() { # OWNER GUEST
+    start_owner "$1"
+    "$2" t.sdb <guest.in >guest.out 2>&1 3>&- 4<&- &
+    exec 5>guest.in 6<guest.out
+    echo "INSERT INTO t VALUES (10); SELECT 1;" >&5
+    read -r answer <&6
+    run "$old" t.sdb "CREATE INDEX i ON t(abs(a))"
+    is "$status:$err" 0: "$version creates an expression index"
+    echo "INSERT INTO t VALUES (100); SELECT sum(a) FROM t WHERE abs(a) > 0;" >&3
+    read -r answer <&4
+    is "$answer" 111 "the owner writes to its table"
+    echo "INSERT INTO t VALUES (1000); SELECT sum(a) FROM t WHERE abs(a) > 0;" >&5
+    read -r answer <&6
+    is "$answer" 1111 "and so does the guest"
+    run "$sdb" t.sdb "CREATE INDEX j ON t(-a)"
+    like "$status:$err" "1:*needs*" "this build creates no such index yet"
+    exec 5>&- 6<&-
+    stop_owner
+    wait
+    expect_sum 1111
+}
+
 refuses() { # OWNER GUEST DESCRIPTION MESSAGE
     start_owner "$1"
     run "$2" t.sdb "INSERT INTO t VALUES (10)"
@@ -88,6 +111,8 @@ case $version in
     shares "$old" "$sdb" "beside $version, this build"
     shares "$sdb" "$old" "beside this build, $version"
     spares_open_transaction
+    waits_with_migration "$old" "$sdb"
+    waits_with_migration "$sdb" "$old"
     ;;
 esac
 

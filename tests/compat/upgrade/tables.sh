@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # tables.sh: the tables of a release are read without a change, and migrated by the first statement
-# that can write. The latest release still works on the result.
+# that can write. The latest release refuses the result, whose indexes it could damage.
 # shellcheck source=tests/lib/tap.sh
 . "${srcdir:-.}/tests/lib/tap.sh"
 
@@ -12,12 +12,12 @@ compat=$top/tests/compat
 # shellcheck source=tests/compat/release_lib.sh
 . "$compat/release_lib.sh"
 
-# still_opens FILE WHAT
-still_opens()
+# is_refused FILE WHAT
+is_refused()
 {
     [ "$version" = "$(latest_release)" ] || return 0
     run "$old" "$1" "PRAGMA integrity_check"
-    is "$status:$out$err" 0:ok "$version checks $1 after $2"
+    like "$status:$out$err" "1:*use a newer sdb" "$version refuses $1 after $2"
 }
 
 # succeeds ARGUMENT...
@@ -97,7 +97,7 @@ for file in $files; do
     before=$(cksum "$file")
     succeeds "$file" "SELECT 1"
     is "$(cksum "$file")" "$before" "and is not written again"
-    still_opens "$file" "the migration"
+    is_refused "$file" "the migration"
 done
 expect_answers "after the migration"
 run "$sdb" old.sdb "EXPLAIN QUERY PLAN SELECT * FROM tick WHERE at = '2024-05-01 10:00:00'" \
@@ -112,7 +112,7 @@ succeeds old.sdb "INSERT INTO note VALUES ('x');
 succeeds kv put old.sdb plain other value
 succeeds old.sdb "INSERT INTO member VALUES ('Bob', 1); UPDATE people SET age = age + 1;
     ALTER TABLE chosen RENAME TO choices"
-still_opens old.sdb writes
+is_refused old.sdb writes
 run "$sdb" old.sdb "SELECT sum(v), (SELECT count(*) FROM tick) FROM readings" \
     "PRAGMA integrity_check"
 is "$(echo "$out$err" | xargs)" "5.0|2 ok" "writes are stored, and the file is sound"

@@ -13,9 +13,10 @@ PREVIOUS_FORMAT = "0.6.0"
 VIEW_STATEMENT = "CREATE MATERIALIZED VIEW IF NOT EXISTS total AS SELECT count(*) FROM note"
 STATEMENTS = ("CREATE TABLE days AS SELECT day FROM sale",
               "CREATE TABLE visit(at TIMESTAMP UNIQUE, until TIMESTAMP) STRICT",
-              "CREATE INDEX visit_end ON visit(coalesce(until, at))",
-              "CREATE INDEX visit_last ON visit(max(until, at))",
               "INSERT INTO visit(at) VALUES ('2026-01-01 10:00:00.500')")
+# These store results of the current semantics version, which the previous release cannot maintain.
+NEW_DEFINITIONS = ("CREATE INDEX visit_end ON visit(coalesce(until, at))",
+                   "CREATE INDEX visit_last ON visit(max(until, at))", VIEW_STATEMENT)
 
 
 def replace_program(node: Node, program: str, load: Load) -> None:
@@ -42,8 +43,15 @@ def run_statements(nodes: list[Node], readers: list[Node]) -> None:
                  f"{node.name} to read the new tables")
 
 
-def create_view(nodes: list[Node], readers: list[Node]) -> None:
-    expect(200, nodes, "POST", "/v1/sql", {"sql": VIEW_STATEMENT})
+def expect_refused_definitions(node: Node) -> None:
+    for statement in NEW_DEFINITIONS:
+        reply = expect(400, [node], "POST", "/v1/sql", {"sql": statement})
+        assert "has not confirmed it" in reply.json()["error"], reply
+
+
+def create_definitions(nodes: list[Node], readers: list[Node]) -> None:
+    for statement in NEW_DEFINITIONS:
+        expect(200, nodes, "POST", "/v1/sql", {"sql": statement})
     for node in readers:
         wait_for(lambda: node.request("POST", f"/v1/sql{STALE}",
                                       {"sql": "SELECT * FROM total"}).status == 200,
@@ -74,8 +82,8 @@ def rolling(sdb: str) -> None:
             lead(cluster, second)
             wait_for(lambda: [r["format"] for r in second.call("GET", "/v1/replica")["replicas"]] ==
                      [PREVIOUS_FORMAT], "the replica's format")
-            create_view([second], everyone)
             run_statements([second], everyone)
+            expect_refused_definitions(second)
             load.advance()
             load.check(everyone)
             lead(cluster, third)
@@ -85,7 +93,7 @@ def rolling(sdb: str) -> None:
             load.check([replica])
             replace_program(replica, sdb, load)
             wait_for(lambda: "format_limited_by" not in first.status(), "the version to rise")
-            create_view(members, everyone)
+            create_definitions(members, everyone)
             load.advance()
             bank.advance()
         load.check(everyone)
@@ -179,13 +187,13 @@ def primary(sdb: str) -> None:
             load.advance()
             wait_for(lambda: source.call("GET", "/v1/replica")["format"] == PREVIOUS_FORMAT,
                      "the format")
-            create_view([source], [replica])
             run_statements([source], [replica])
+            expect_refused_definitions(source)
             load.check([source, replica])
             replace_program(replica, sdb, load)
             wait_for(lambda: "format_limited_by" not in source.call("GET", "/v1/replica"),
                      "the upgrade")
-            create_view([source], [replica])
+            create_definitions([source], [replica])
             load.advance()
         load.check([source, replica])
         report(load, 0)
