@@ -37,23 +37,17 @@ static void put_two_digits(uint8_t *to, unsigned n)
     to[1] = (uint8_t)('0' + n % 10);
 }
 
-/* Counts in 400-year cycles of years that begin on 1 March, so that a leap day comes last. */
 void sdb__vector_date_format(int64_t days, uint8_t to[VECTOR_DATE_SIZE])
 {
     const int64_t clamped = days < VECTOR_DATE_MIN   ? VECTOR_DATE_MIN
                             : days > VECTOR_DATE_MAX ? VECTOR_DATE_MAX
                                                      : days;
-    const unsigned shifted = (unsigned)(clamped + 719468 + 146097), in_cycle = shifted % 146097;
-    const unsigned years =
-        (in_cycle - in_cycle / 1460 + in_cycle / 36524 - in_cycle / 146096) / 365;
-    const unsigned in_year = in_cycle - (365 * years + years / 4 - years / 100);
-    const unsigned months = (5 * in_year + 2) / 153;
-    const unsigned year = years + shifted / 146097 * 400 + (months >= 10) - 400;
+    const struct calendar_date date = calendar_date_of(clamped);
 
-    put_two_digits(to, year / 100);
-    put_two_digits(to + 2, year % 100);
-    put_two_digits(to + 5, months < 10 ? months + 3 : months - 9);
-    put_two_digits(to + 8, in_year - (153 * months + 2) / 5 + 1);
+    put_two_digits(to, (unsigned)date.year / 100);
+    put_two_digits(to + 2, (unsigned)date.year % 100);
+    put_two_digits(to + 5, (unsigned)date.month);
+    put_two_digits(to + 8, (unsigned)date.day);
     to[4] = to[7] = '-';
 }
 

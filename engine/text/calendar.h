@@ -25,6 +25,28 @@ static inline int64_t days_of(int64_t year, int64_t month, int64_t day)
            (153 * (month + (month > 2 ? -3 : 9)) + 2) / 5 + day - 1 - 719468;
 }
 
+struct calendar_date {
+    int64_t year;
+    int month, day; /* from 1 */
+};
+
+/*
+ * The inverse of days_of. It counts in eras of 400 years, whose years begin on 1 March so that a
+ * leap day comes last. Source: Neri and Schneider, Euclidean Affine Functions, 2022.
+ */
+static inline struct calendar_date calendar_date_of(int64_t days)
+{
+    const int64_t shifted = days + 719468, era = shifted / 146097 - (shifted % 146097 < 0);
+    const uint32_t of_era = (uint32_t)(shifted - era * 146097);
+    const uint32_t century = (4 * of_era + 3) / 146097, of_century = of_era - century * 146097 / 4;
+    const uint32_t year = (4 * of_century + 3) / 1461, of_year = of_century - year * 1461 / 4;
+    const uint32_t month = (5 * of_year + 2) / 153;
+
+    return (struct calendar_date){400 * era + (100 * century + year + (month >= 10)),
+                                  (int)(month < 10 ? month + 3 : month - 9),
+                                  (int)(of_year - (153 * month + 2) / 5 + 1)};
+}
+
 /*
  * Checks 8 bytes against a pattern such as "00:00:00", in which 0 stands for any digit. Byte i of
  * *out_pairs is then the two-digit number that starts at byte i.

@@ -55,15 +55,10 @@ struct time_zone {
 
 struct civil_date sdb__civil_date(int64_t days)
 {
-    int64_t year = 1970 + days * 400 / 146097 + 1, month, first;
+    const struct calendar_date d = calendar_date_of(days);
 
-    while (days_of(year, 1, 1) > days) year--;
-    month = (days - days_of(year, 1, 1)) / 31 + 1;
-    if (days_of(year, month + 1, 1) <= days) month++;
-    first = days_of(year, month, 1);
-    return (struct civil_date){(int)year, (int)month, (int)(days - first + 1),
-                               (int)((days % 7 + 11) % 7),
-                               (int)(days_of(year, month + 1, 1) - first)};
+    return (struct civil_date){(int)d.year, d.month, d.day, (int)((days % 7 + 11) % 7),
+                               (int)(days_of(d.year, d.month + 1, 1) - (days - d.day + 1))};
 }
 
 /* ---- offsets ------------------------------------------------------------------------------ */

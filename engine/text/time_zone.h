@@ -48,7 +48,7 @@ struct civil_date {
     int days_in_month;
 };
 
-/* The Gregorian date `days` after 1970-01-01: the inverse of days_of in calendar.h. */
+/* calendar_date_of (calendar.h), with the weekday and the length of the month. */
 struct civil_date sdb__civil_date(int64_t days);
 
 #endif

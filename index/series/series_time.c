@@ -24,22 +24,6 @@ enum time_parsed sdb__time_parse(const void *text, size_t size, int64_t *out_tim
 
 /* ---- formatting --------------------------------------------------------------------------- */
 
-struct month_date {
-    uint32_t year, month, day;
-};
-
-/* Counts in years that begin on 1 March, so that the leap day comes last. */
-static struct month_date date_of(int64_t midnight)
-{
-    const uint32_t days = (uint32_t)(midnight / TIME_DAY + 719468);
-    const uint32_t century = (4 * days + 3) / 146097, of_century = days - century * 146097 / 4;
-    const uint32_t year = (4 * of_century + 3) / 1461, of_year = of_century - year * 1461 / 4;
-    const uint32_t month = (5 * of_year + 2) / 153;
-
-    return (struct month_date){100 * century + year + (month >= 10), (month + 2) % 12 + 1,
-                               of_year - (153 * month + 2) / 5 + 1};
-}
-
 static inline void put_digits(char *to, int digits, uint32_t number)
 {
     for (; digits > 0; number /= 10) to[--digits] = (char)('0' + number % 10);
@@ -51,12 +35,12 @@ size_t sdb__time_format(int64_t time, char to[TIME_TEXT_MAX])
     const int64_t midnight = time_floor_from(time, TIME_DAY, 0);
     const uint32_t seconds = (uint32_t)((time - midnight) / TIME_SECOND);
     const uint32_t fraction = (uint32_t)((time - midnight) % TIME_SECOND);
-    const struct month_date date = date_of(midnight);
+    const struct calendar_date date = calendar_date_of(midnight / TIME_DAY);
 
     memcpy(to, pattern, sizeof pattern);
-    put_digits(to, 4, date.year);
-    put_digits(to + 5, 2, date.month);
-    put_digits(to + 8, 2, date.day);
+    put_digits(to, 4, (uint32_t)date.year);
+    put_digits(to + 5, 2, (uint32_t)date.month);
+    put_digits(to + 8, 2, (uint32_t)date.day);
     put_digits(to + 11, 2, seconds / 3600);
     put_digits(to + 14, 2, seconds / 60 % 60);
     put_digits(to + 17, 2, seconds % 60);
@@ -82,9 +66,10 @@ bool sdb__time_parse_duration(const void *text, size_t size, struct time_buckets
 
 static int64_t month_number(int64_t time)
 {
-    const struct month_date date = date_of(time_floor_from(time, TIME_DAY, 0));
+    const struct calendar_date date =
+        calendar_date_of(time_floor_from(time, TIME_DAY, 0) / TIME_DAY);
 
-    return (int64_t)date.year * 12 + date.month - 1;
+    return date.year * 12 + date.month - 1;
 }
 
 static void local_bucket(struct time_buckets buckets, int64_t time, int64_t *out_first,

@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 #include <sdb/id.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/decimal.h"
 #include "engine/base/status.h"
 #include "engine/text/calendar.h"
+#include "engine/text/datetime.h"
 #include "engine/text/timestamp.h"
 #include "sql-lite-frontend/parse/token.h"
 #include "sql-lite-frontend/schema/nested_type.h"
@@ -60,13 +60,12 @@ int32_t sdb__strict_seconds(const uint8_t *text)
 static bool move_back(char *text, int minutes)
 {
     const uint8_t *own = (const uint8_t *)text;
-    time_t at = (time_t)sdb__strict_days(own) * 86400 + sdb__strict_seconds(own) - 60 * minutes;
-    char moved[64];
-    struct tm t;
+    const struct datetime at = {.seconds = sdb__strict_days(own) * INT64_C(86400) +
+                                           sdb__strict_seconds(own) - 60 * minutes};
+    char moved[DATETIME_TEXT_MAX];
 
-    if (!gmtime_r(&at, &t) || t.tm_year < -1900 || t.tm_year > 9999 - 1900) return false;
-    (void)snprintf(moved, sizeof moved, "%04d-%02d-%02d %02d:%02d", t.tm_year + 1900, t.tm_mon + 1,
-                   t.tm_mday, t.tm_hour, t.tm_min);
+    if (!datetime_in_range(at)) return false;
+    (void)sdb__datetime_write(at, moved);
     memcpy(text, moved, MINUTE_SIZE);
     return true;
 }

@@ -13,9 +13,9 @@
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/formats/tabular/text_decoder.h"
+#include "engine/text/calendar.h"
 
 enum { TEXT_MAX = 3 * PARQUET_DECIMAL_BYTES_MAX, DAY_SECONDS = 86400, JULIAN_1970 = 2440588 };
-enum { CYCLE_DAYS = 146097, CYCLE_YEARS = 400 }; /* after which the calendar repeats */
 
 static const int64_t powers_of_ten[] = {1,      10,      100,      1000,      10000,
                                         100000, 1000000, 10000000, 100000000, 1000000000};
@@ -134,14 +134,13 @@ static int64_t divide_down(int64_t *n, int64_t divisor)
 /* Years outside 0 to 9999 get a sign or more digits, as in ISO 8601. */
 static void put_date(struct text *t, int64_t days)
 {
-    uint8_t date[VECTOR_DATE_SIZE];
-    int64_t year = CYCLE_YEARS * divide_down(&days, CYCLE_DAYS);
+    const struct calendar_date date = calendar_date_of(days);
 
-    sdb__vector_date_format(days, date);
-    for (unsigned i = 0; i < 4; i++) year += (date[i] - '0') * powers_of_ten[3 - i];
-    put_number(t, put_sign(t, year), 4);
-    memcpy(t->bytes + t->size, date + 4, VECTOR_DATE_SIZE - 4);
-    t->size += VECTOR_DATE_SIZE - 4;
+    put_number(t, put_sign(t, date.year), 4);
+    put_string(t, "-");
+    put_number(t, (uint64_t)date.month, 2);
+    put_string(t, "-");
+    put_number(t, (uint64_t)date.day, 2);
 }
 
 /* `ticks` are units of 10^-scale seconds. Trailing zeros of the fraction are left out. */

@@ -3,7 +3,6 @@
 #include "engine/formats/xlsx/xlsx_cell.h"
 
 #include <math.h>
-#include <time.h>
 
 #include "engine/base/ascii.h"
 #include "engine/text/calendar.h"
@@ -77,17 +76,15 @@ static bool write_serial(struct text_writer *out, int64_t ms, enum xlsx_form for
     const bool precedes_leap_day = day >= 0 && day < MISSING_LEAP_DAY;
     const int64_t first = counts_from_1904 ? days_of(1904, 1, 1)
                                            : days_of(1899, 12, 30) + precedes_leap_day;
-    const time_t seconds = (time_t)((first + day) * (SHEET_DAY_MS / 1000));
-    struct tm t;
+    const struct calendar_date date = calendar_date_of(first + day);
 
     if (form == XLSX_TIME ? day < DURATION_DAYS_MAX : !day && !counts_from_1904) {
         write_text(out, "\"");
         write_clock(out, ms);
     } else {
-        if ((day == MISSING_LEAP_DAY && !counts_from_1904) || !gmtime_r(&seconds, &t) ||
-            t.tm_year + 1900 > 9999 || t.tm_year + 1900 < 1)
+        if ((day == MISSING_LEAP_DAY && !counts_from_1904) || date.year > 9999 || date.year < 1)
             return false;
-        sdb__write_format(out, "\"%04d-%02d-%02d", t.tm_year + 1900, t.tm_mon + 1, t.tm_mday);
+        sdb__write_format(out, "\"%04d-%02d-%02d", (int)date.year, date.month, date.day);
         if (form != XLSX_DATE || ms % SHEET_DAY_MS) {
             write_text(out, " ");
             write_clock(out, ms - day * SHEET_DAY_MS);

@@ -22,15 +22,12 @@
 struct doc_date sdb__doc_split_date(int64_t ms)
 {
     const int time = (int)((ms % MS_PER_DAY + MS_PER_DAY) % MS_PER_DAY);
-    struct doc_date d = {.days = ms / MS_PER_DAY - (ms % MS_PER_DAY < 0), .month = 12,
-                         .hour = time / 3600000, .minute = time / 60000 % 60,
-                         .second = time / 1000 % 60, .millisecond = time % 1000};
+    const int64_t days = ms / MS_PER_DAY - (ms % MS_PER_DAY < 0);
+    const struct calendar_date date = calendar_date_of(days);
 
-    d.year = 1972 + d.days * 400 / 146097; /* never too low */
-    while (days_of(d.year, 1, 1) > d.days) d.year--;
-    while (days_of(d.year, d.month, 1) > d.days) d.month--;
-    d.day = (int)(d.days - days_of(d.year, d.month, 1)) + 1;
-    return d;
+    return (struct doc_date){.days = days, .year = date.year, .month = date.month, .day = date.day,
+                             .hour = time / 3600000, .minute = time / 60000 % 60,
+                             .second = time / 1000 % 60, .millisecond = time % 1000};
 }
 
 size_t sdb__doc_date_text(int64_t ms, bool is_short, char to[DOC_DATE_TEXT])

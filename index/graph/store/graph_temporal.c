@@ -9,18 +9,8 @@
 
 #include "engine/text/calendar.h"
 
-enum { ERA_DAYS = 146097, ERA_YEARS = 400 }; /* after which the calendar repeats */
-
 const char *const sdb__temporal_names[TEMPORAL_KINDS] = {"datetime", "localdatetime", "date",
                                                          "time",     "localtime",     "duration"};
-
-static struct civil_date civil_date_of(int64_t days)
-{
-    struct civil_date date = sdb__civil_date(temporal_mod(days, ERA_DAYS));
-
-    date.year += (int)(temporal_div(days, ERA_DAYS) * ERA_YEARS);
-    return date;
-}
 
 /* The Monday of the week that has January 4. */
 static int64_t first_monday(int64_t year)
@@ -32,11 +22,11 @@ static int64_t first_monday(int64_t year)
 
 struct temporal_date sdb__temporal_date(int64_t days)
 {
-    const struct civil_date civil = civil_date_of(days);
+    const struct calendar_date civil = calendar_date_of(days);
     struct temporal_date date = {.year = civil.year, .month = civil.month, .day = civil.day};
 
     date.day_of_week = temporal_mod(days + 3, 7) + 1;
-    date.week_year = civil_date_of(days - date.day_of_week + 4).year;
+    date.week_year = calendar_date_of(days - date.day_of_week + 4).year;
     date.week = (days - first_monday(date.week_year)) / 7 + 1;
     date.quarter = (date.month + 2) / 3;
     date.day_of_quarter = days - days_of(date.year, 3 * date.quarter - 2, 1) + 1;
@@ -68,7 +58,7 @@ bool sdb__temporal_days(enum temporal_calendar calendar, int64_t year, int64_t p
 
 bool sdb__temporal_add_months(int64_t *days, int64_t months)
 {
-    const struct civil_date date = civil_date_of(*days);
+    const struct calendar_date date = calendar_date_of(*days);
     int64_t last;
 
     if (months < INT64_C(-24) * TEMPORAL_YEAR_MAX - 12 ||
