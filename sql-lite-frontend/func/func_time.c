@@ -4,7 +4,6 @@
  *
  * Idea: a moment is a number of milliseconds since 1970 in UTC, in the Gregorian calendar for all
  *   times, from 4714 before our era to 9999. What cannot be read, or lies outside, is nothing.
- * Days from dates and back: Hinnant, "chrono-Compatible Low-Level Date Algorithms".
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,9 +38,9 @@ struct moment {
     bool is_number, good;
     bool parts; /* of seconds are written, too: 'subsec' */
     int past;   /* days that its date was behind the end of its month: 'floor' takes them back */
-    /* 31 April and 24:00 stay as they were written until a modifier moves the moment. */
+    /* 31 April stays as it was written until a modifier moves the moment. */
     struct parts written;
-    bool has_written_date, has_written_clock, has_read_zone;
+    bool has_written_date, has_read_zone;
     enum { ZONE_UNKNOWN, ZONE_UTC, ZONE_LOCAL } zone; /* 'utc' and 'localtime' convert only once */
 };
 
@@ -50,17 +49,10 @@ struct moment {
 static struct parts parts_of(int64_t ms)
 {
     int64_t days = (ms >= 0 ? ms : ms - DAY_MS + 1) / DAY_MS, rest = ms - days * DAY_MS;
-    int64_t z = days + 719468, era = (z >= 0 ? z : z - 146096) / 146097, of_era = z - era * 146097;
-    int64_t year = (of_era - of_era / 1460 + of_era / 36524 - of_era / 146096) / 365;
-    int64_t of_year = of_era - (365 * year + year / 4 - year / 100);
-    int64_t month = (5 * of_year + 2) / 153;
-    struct parts p = {.day = (int)(of_year - (153 * month + 2) / 5 + 1),
-                      .month = (int)(month < 10 ? month + 3 : month - 9),
-                      .hour = (int)(rest / 3600000), .minute = (int)(rest / 60000 % 60),
-                      .ms = (int)(rest % 60000)};
+    const struct calendar_date date = calendar_date_of(days);
 
-    p.year = year + era * 400 + (p.month <= 2);
-    return p;
+    return (struct parts){date.year, date.month, date.day, (int)(rest / 3600000),
+                          (int)(rest / 60000 % 60), (int)(rest % 60000)};
 }
 
 static int64_t ms_of(const struct parts *p)
@@ -78,18 +70,13 @@ static struct parts parts_as_written(const struct moment *m)
         p.month = m->written.month;
         p.day = m->written.day;
     }
-    if (m->has_written_clock) {
-        p.hour = m->written.hour;
-        p.minute = m->written.minute;
-        p.ms = m->written.ms;
-    }
     return p;
 }
 
 static void move_to(struct moment *m, int64_t ms)
 {
     m->ms = ms;
-    m->has_written_date = m->has_written_clock = false;
+    m->has_written_date = false;
 }
 
 static bool is_in_range(int64_t ms)
@@ -141,6 +128,7 @@ static bool read_clock(const char **text, struct parts *p, int64_t *offset_ms, b
             for (++*text; **text >= '0' && **text <= '9'; ++*text)
                 part += (**text - '0') * (place /= 10);
     }
+    if (p->hour == 24 && (p->minute || second || part > 0)) return false;
     if (part > 0.999) part = 0.999; /* 23:59:59.999999 is still that day */
     p->ms = second * 1000 + (int)(part * 1000 + 0.5);
     skip_blanks(text);
@@ -180,9 +168,10 @@ static bool read_date(const char *text, struct moment *out)
         has_date = false;
         if (!read_clock(&s, &p, &offset, &has_zone)) return false;
     }
+    if (p.hour == 24) p = parts_of(ms_of(&p));
     *out = (struct moment){.ms = ms_of(&p) - offset, .good = true,
                            .past = days_past(p.year, p.month, p.day), .written = p,
-                           .has_written_date = has_date && !offset, .has_written_clock = !offset,
+                           .has_written_date = has_date && !offset,
                            .zone = has_zone ? ZONE_UTC : ZONE_UNKNOWN};
     return true;
 }
@@ -251,9 +240,16 @@ static bool read_moment(const struct call *call, const char *text, struct moment
 
 /* ---- modifiers ---------------------------------------------------------------------------- */
 
+/* Outside 1970 to 2037, SQLite takes the offset of the same day in a year from 2000 to 2003. */
 static int64_t local_offset_ms(int64_t ms)
 {
-    return sdb__os_local_offset((time_t)((ms >= 0 ? ms : ms - 999) / 1000)) * INT64_C(1000);
+    if (ms < 0 || ms > days_of(2038, 1, 18) * DAY_MS) {
+        struct parts p = parts_of(ms);
+
+        p.year = 2000 + p.year % 4;
+        ms = ms_of(&p);
+    }
+    return sdb__os_local_offset((time_t)(ms / 1000)) * INT64_C(1000);
 }
 
 static bool start_of(struct moment *m, const char *what)
@@ -268,7 +264,7 @@ static bool start_of(struct moment *m, const char *what)
         return false;
     m->ms = ms_of(&p);
     m->written = p;
-    m->has_written_date = m->has_written_clock = true;
+    m->has_written_date = true;
     return true;
 }
 
@@ -279,6 +275,7 @@ static bool end_of(struct moment *m, const char *what)
 
     if (!start_of(m, what)) return false;
     p = m->written;
+    if (*what == 'm') m->past = 0;
     if (*what == 'y') p.month = 12;
     if (*what != 'd') p.day = (int)(days_of(p.year, p.month + 1, 1) - days_of(p.year, p.month, 1));
     p.hour = 23;
@@ -289,13 +286,17 @@ static bool end_of(struct moment *m, const char *what)
     return true;
 }
 
-static void add_months(struct moment *m, int64_t months)
+/* False: the moment was or is outside the calendar's years. */
+static bool add_months(struct moment *m, int64_t months)
 {
     struct parts p = parts_as_written(m);
+    const int64_t month = p.year * 12 + p.month - 1 + months;
+    const bool was_in_range = m->has_written_date || is_in_range(m->ms);
 
     m->past = days_past(p.year, p.month + months, p.day);
     p.month += (int)months;
     move_to(m, ms_of(&p));
+    return was_in_range && month >= -4713 * 12 && month < 10000 * 12;
 }
 
 /* ±N days, months … */
@@ -316,7 +317,7 @@ static bool add_units(struct moment *m, double n, const char *unit)
         if (!(n > -units[i].most && n < units[i].most)) return false;
         m->past = 0;
         if (units[i].months) {
-            add_months(m, (int64_t)n * units[i].months);
+            if (!add_months(m, (int64_t)n * units[i].months)) return false;
             n -= (double)(int64_t)n;
         }
         move_to(m, m->ms + (int64_t)(n * units[i].ms + (n < 0 ? -0.5 : 0.5)));
@@ -343,9 +344,9 @@ static bool add_span(struct moment *m, const char *text, int sign)
     int year, month, day;
 
     if (!(take(&text, 4, 9999, '-', &year) || take(&text, 5, 14712, '-', &year)) ||
-        !take(&text, 2, 11, '-', &month) || !take(&text, 2, 30, 0, &day) || (*text && *text != ' '))
+        !take(&text, 2, 11, '-', &month) || !take(&text, 2, 30, 0, &day) ||
+        (*text && !ascii_is_space(*text)) || !add_months(m, sign * (year * INT64_C(12) + month)))
         return false;
-    add_months(m, sign * (year * INT64_C(12) + month));
     m->ms += sign * day * DAY_MS;
     return !*text || add_clock(m, text + 1, sign);
 }
@@ -361,7 +362,7 @@ static bool add_some(struct moment *m, const char *text)
     if (strlen(s) >= 5 && s[2] == ':') return add_clock(m, s, sign);
     if (s > text && strspn(s, "0123456789") >= 4 && (s[4] == '-' || (s[4] && s[5] == '-')))
         return add_span(m, s, sign);
-    if (!((*s >= '0' && *s <= '9') || *s == '.') || s[1] == 'x') return false;
+    if (!((*s >= '0' && *s <= '9') || (*s == '.' && s > text)) || s[1] == 'x') return false;
     n = sign * c_strtod(s, &end);
     if (end == s) return false;
     s = end;
@@ -378,8 +379,8 @@ static bool next_weekday(struct moment *m, const char *text)
     if (sdb__numeral_read(text, strlen(text), &number) != NUMERAL_WHOLE) return false;
     day = sdb__value_integer(&number);
     if (day < -6 || day > 6 || (double)day != sdb__value_double(&number)) return false;
-    /* -0 goes forwards, as in SQLite before 3.54: indexes store that result. */
-    move_to(m, m->ms + (day < 0 ? -((today + day + 7) % 7) : (day - today + 7) % 7) * DAY_MS);
+    skip_blanks(&text);
+    move_to(m, m->ms + (*text == '-' ? -((today + day + 7) % 7) : (day - today + 7) % 7) * DAY_MS);
     return true;
 }
 
@@ -398,12 +399,16 @@ static bool modify(struct moment *m, const char *text, bool first)
     if (strcmp(text, "unixepoch") == 0 || strcmp(text, "auto") == 0) {
         if (!first) return false;
         if (!m->is_number) return *text == 'a';
+        if (*text == 'a' && m->number > (double)(LAST_MS - 999) / 1000) return false;
         if (*text == 'u' || !m->good) set_unix(m, m->number);
         return m->good;
     }
     if (strcmp(text, "julianday") == 0) return first && m->is_number && m->good;
     if (is_subsec(text)) return m->parts = true;
     if (!m->good) return false;
+    /* A shift by days or less may leave the range, if a later one returns to it. */
+    if (!ascii_is_alpha(*text)) return add_some(m, text) && llabs(m->ms) < INT64_MAX / 2;
+    if (!m->has_written_date && !is_in_range(m->ms)) return false;
     if (strcmp(text, "floor") == 0) {
         move_to(m, m->ms - m->past * DAY_MS);
     } else if (strcmp(text, "ceiling") == 0) {
@@ -423,10 +428,8 @@ static bool modify(struct moment *m, const char *text, bool first)
         return start_of(m, text + 9);
     } else if (strncmp(text, "end of ", 7) == 0) {
         return end_of(m, text + 7);
-    } else if (strncmp(text, "weekday ", 8) == 0) {
-        return next_weekday(m, text + 8);
     } else {
-        return add_some(m, text);
+        return strncmp(text, "weekday ", 8) == 0 && next_weekday(m, text + 8);
     }
     return true;
 }
@@ -450,7 +453,7 @@ static sdb_status moment_of(const struct call *call, const struct value *const *
     for (unsigned i = 1; i < count; i++) {
         TRY(string_of(call, args[i], room, &text));
         for (char *at = text; *at; at++) *at = (char)ascii_to_lower(*at);
-        if (!modify(&m, text, i == 1) || !is_in_range(m.ms)) return SDB_OK;
+        if (!modify(&m, text, i == 1)) return SDB_OK;
     }
     if (m.has_read_zone && call->run->sql && call->run->sql->is_migrating)
         call->run->sql->has_read_zone = true;
@@ -551,7 +554,7 @@ static int format_one(char to[32], char letter, const struct moment *m, const st
         if (m->parts) return c_snprintf(to, 32, "%.3f", (double)m->ms / 1000);
         return put_padded(to, (m->ms >= 0 ? m->ms : m->ms - 999) / 1000, 1, '0');
     case 'S': return put_two(to, 0, p->ms / 1000);
-    case 'Y': return put_padded(to, p->year, 4 + (p->year < 0), '0');
+    case 'Y': return put_padded(to, p->year, 4, '0');
     case '%': *to = '%'; return 1;
     default: return format_calendar(to, letter, m->ms, p);
     }
@@ -581,7 +584,7 @@ static sdb_status format(const struct call *call, const char *form, size_t size,
     return SDB_OK;
 }
 
-/* `precise`: with parts of seconds. */
+/* `precise`: with parts of seconds. A leading minus sign is for negative years only. */
 static sdb_status formatted(ARGS, const char *form, const char *precise)
 {
     struct moment m;
@@ -589,12 +592,18 @@ static sdb_status formatted(ARGS, const char *form, const char *precise)
     TRY(moment_of(call, args, count, &m));
     if (!m.good) return SDB_OK;
     if (m.parts) form = precise;
+    if (*form == '-') { /* unlike %Y, these functions write 4 digits after the sign */
+        m.written = parts_as_written(&m);
+        m.has_written_date = true;
+        form += m.written.year >= 0;
+        m.written.year = llabs(m.written.year);
+    }
     return format(call, form, strlen(form), &m, out);
 }
 
 static sdb_status f_date(ARGS)
 {
-    return formatted(call, args, count, out, "%Y-%m-%d", "%Y-%m-%d");
+    return formatted(call, args, count, out, "-%Y-%m-%d", "-%Y-%m-%d");
 }
 
 static sdb_status f_time(ARGS)
@@ -604,7 +613,7 @@ static sdb_status f_time(ARGS)
 
 static sdb_status f_datetime(ARGS)
 {
-    return formatted(call, args, count, out, "%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M:%f");
+    return formatted(call, args, count, out, "-%Y-%m-%d %H:%M:%S", "-%Y-%m-%d %H:%M:%f");
 }
 
 static sdb_status f_strftime(ARGS)
@@ -662,7 +671,7 @@ static sdb_status f_timediff(ARGS)
     months = sign * ((p.year - q.year) * 12 + p.month - q.month);
     for (;; months--) { /* whole ones that do not lead past the first */
         moved = b;
-        add_months(&moved, sign * months);
+        (void)add_months(&moved, sign * months);
         rest = sign * (a.ms - moved.ms);
         if (rest >= 0) break;
     }
