@@ -17,7 +17,7 @@ echo "SDB_PRIVATE_$1 {"
     $1 == "U" { wanted[$2] = 1 }
     $2 == "T" && $3 ~ /^sdb__(invariant|os)_/ { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__warnings_(collect|clear)$/ { wanted[$3] = 1 }
-    $2 == "T" && $3 == "sdb__removed_setting_check" { wanted[$3] = 1 }
+    $2 == "T" && $3 ~ /^sdb__(removed_setting_check|real_as_sqlite)$/ { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__(contention_request|priority_await_before_lock)$/ { wanted[$3] = 1 }
     $2 == "T" && $3 ~ /^sdb__(sql_(version|is_in_begin|run_begin)|stmt_(values|is_on_only_row))$/ {
         wanted[$3] = 1

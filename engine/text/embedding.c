@@ -7,10 +7,10 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
-#include "engine/base/c_locale.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/text/text_writer.h"
+#include "engine/value/real_text.h"
 
 enum { FLOAT8_PARAMETER_BYTES = 8 };
 
@@ -582,20 +582,17 @@ sdb_status sdb__embedding_cast(const struct embedding *type, struct arena *arena
     return SDB_OK;
 }
 
-/* The shortest of a few precisions that reads back as the same number. */
 static void print_element(struct text_writer *to, double number, bool is_double)
 {
-    char text[NUMERAL_MOST];
-    int size = 0;
+    const struct real_notation notation = {-4, is_double ? 14 : 5, .keeps_whole_part = true};
+    const enum real_form form = is_double ? REAL_DOUBLE : REAL_FLOAT;
+    char text[REAL_TEXT_MAX];
 
-    for (int digits = is_double ? 15 : 6; digits <= 17; digits++) {
-        double again;
-
-        size = c_snprintf(text, sizeof text, "%.*g", digits, number);
-        again = c_strtod(text, NULL);
-        if (is_double ? again == number : narrowed(again) == (float)number) break;
-    }
-    sdb__write_bytes(to, text, (size_t)size);
+    if (isfinite(number))
+        (void)sdb__real_write(text, sdb__real_shortest(number, form), notation);
+    else
+        (void)sdb__real_write_standard(text, number);
+    write_text(to, text);
 }
 
 sdb_status sdb__embedding_to_json(const struct embedding *vector, struct arena *arena,

@@ -13,8 +13,10 @@ static const struct removed_setting {
 } removed_settings[] = {
     {"compatibility", {"0.4"}},
     {"forget_deleted", {"1", "on", "true", "yes"}},
+    {"fp_digits", {"17"}},
     {"row_order", {"any"}},
     {"SDB_S3_CREDENTIAL_ORDER", {"sdb"}},
+    {"write_order", {NULL}}, /* the pragma itself accepts the name of the dialect */
 };
 
 sdb_status sdb__removed_setting_check(const char *name, const char *value)

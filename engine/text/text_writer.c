@@ -4,8 +4,8 @@
 
 #include <math.h>
 #include <stdarg.h>
+#include <stdio.h>
 
-#include "engine/base/c_locale.h"
 #include "engine/text/ascii_text.h"
 #include "engine/text/base64.h"
 #include "engine/text/hex.h"
@@ -14,6 +14,7 @@
 #include "engine/text/percent.h"
 #include "engine/text/utf8.h"
 #include "engine/value/digits.h"
+#include "engine/value/real_text.h"
 #include "engine/value/value.h"
 
 static bool grow(struct text_writer *out, size_t need)
@@ -100,25 +101,12 @@ void sdb__write_int(struct text_writer *out, int64_t value)
 
 void sdb__write_real(struct text_writer *out, double value)
 {
-    char text[320 + DOUBLE_DIGITS_MAX]; /* as sdb__digits_format asks */
+    char text[REAL_TEXT_MAX];
 
-    if (!isfinite(value)) {
+    if (isfinite(value))
+        sdb__write_bytes(out, text, real_write_shortest(text, value, NOTATION_JSON));
+    else
         write_text(out, isnan(value) ? "null" : value < 0 ? "-9e999" : "9e999");
-        return;
-    }
-    if (signbit(value)) write_text(out, "-");
-    value = fabs(value);
-    for (int digits = 15; digits <= 17; digits++) {
-        size_t size = sdb__digits_format(text, value, 'g', digits);
-        struct value read;
-
-        if (!size) size = (size_t)c_snprintf(text, sizeof text, "%.*g", digits, value);
-        if (digits == 17) break;
-        (void)sdb__numeral_read(text, size, &read);
-        if (sdb__value_double(&read) == value) break;
-    }
-    write_text(out, text);
-    if (!strpbrk(text, ".e")) write_text(out, ".0");
 }
 
 void sdb__write_string(struct text_writer *out, const void *text, size_t size)

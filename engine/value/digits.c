@@ -8,6 +8,7 @@
  */
 #include "engine/value/digits.h"
 
+#include <math.h>
 #include <string.h>
 
 __extension__ typedef unsigned __int128 uint128;
@@ -133,23 +134,37 @@ static void put_digits(char *to, int count, uint64_t number)
     for (; count--; number /= 10) to[count] = (char)('0' + number % 10);
 }
 
-bool sdb__digits_of_double(double r, int count, char *out_digits, int *out_power)
+/* floor(log10(2^exponent)), for the exponent of any double. */
+static int decimal_power(int exponent)
 {
-    uint64_t bits, number = 0;
-    int power = 0;
+    return ((exponent * 78913 + (324 << 18)) >> 18) - 324;
+}
 
-    if (r != 0) {
-        memcpy(&bits, &r, sizeof bits);
-        /* floor(log10(2) * binary exponent), which is the power or one less */
-        power = (int)(((bits >> 52) * 78913 + (308 << 18) - UINT64_C(1023) * 78913) >> 18) - 308;
-        for (;; power++) {
-            if (!round_scaled(r, count - 1 - power, &number)) return false;
-            if (number < power_of_ten(count)) break;
-        }
+bool sdb__digits_round(double r, int count, uint64_t *out_number, int *out_power)
+{
+    uint64_t bits;
+
+    *out_number = 0;
+    *out_power = 0;
+    if (r == 0) return true;
+    memcpy(&bits, &r, sizeof bits);
+    for (*out_power = decimal_power((int)(bits >> 52) - 1023);; ++*out_power) { /* may be too low */
+        if (!round_scaled(r, count - 1 - *out_power, out_number)) return false;
+        if (*out_number < power_of_ten(count)) return true;
     }
-    put_digits(out_digits, count, number);
-    *out_power = power;
-    return true;
+}
+
+uint64_t sdb__digits_estimate(double r, int *out_power)
+{
+    int exponent;
+    const uint64_t mantissa = (uint64_t)(frexp(r, &exponent) * 0x1p53) << 11;
+    const int power = 17 - decimal_power(exponent - 1);
+    const struct wide_float scale = scale_by_ten(1, power);
+    const uint64_t halves = (uint64_t)((scale.bits >> 64) * mantissa >>
+                                       (-exponent - scale.exponent - 1));
+
+    *out_power = -power;
+    return (halves + 1) / 2;
 }
 
 /* ---- printf --------------------------------------------------------------------------------- */
@@ -159,6 +174,16 @@ struct decimal_digits {
     char digits[DOUBLE_DIGITS_MAX];
     int count, power;
 };
+
+/* Fills in the d->count first digits of r. */
+static bool find_digits(double r, struct decimal_digits *d)
+{
+    uint64_t number;
+
+    if (!sdb__digits_round(r, d->count, &number, &d->power)) return false;
+    put_digits(d->digits, d->count, number);
+    return true;
+}
 
 /* Writes the digits numbered `from` to `to - 1`, where those of `d` are numbered from 0. */
 static char *put_range(char *text, const struct decimal_digits *d, int from, int to)
@@ -203,16 +228,14 @@ static char *put_fixed(char *to, double r, int places)
         return put_positional(to, &d, places);
     }
     d.count = DOUBLE_DIGITS_MAX;
-    return sdb__digits_of_double(r, d.count, d.digits, &d.power) && d.power + places >= d.count
-               ? put_positional(to, &d, places) : NULL;
+    return find_digits(r, &d) && d.power + places >= d.count ? put_positional(to, &d, places) : NULL;
 }
 
 static char *put_general(char *to, double r, int precision, char letter)
 {
     struct decimal_digits d = {.count = precision};
 
-    if (precision > DOUBLE_DIGITS_MAX || !sdb__digits_of_double(r, d.count, d.digits, &d.power))
-        return NULL;
+    if (precision > DOUBLE_DIGITS_MAX || !find_digits(r, &d)) return NULL;
     while (d.count > 1 && d.digits[d.count - 1] == '0') d.count--;
     if (d.power < -4 || d.power >= precision) return put_scientific(to, d, d.count - 1, letter);
     return put_positional(to, &d, d.count - 1 > d.power ? d.count - 1 - d.power : 0);
@@ -228,7 +251,7 @@ size_t sdb__digits_format(char *to, double r, char conversion, int precision)
         end = put_fixed(to, r, precision);
     else if (conversion == 'g' || conversion == 'G')
         end = put_general(to, r, precision ? precision : 1, conversion == 'g' ? 'e' : 'E');
-    else if (sdb__digits_of_double(r, d.count, d.digits, &d.power))
+    else if (find_digits(r, &d))
         end = put_scientific(to, d, precision, conversion);
     if (!end) return 0;
     *end = '\0';

@@ -30,11 +30,14 @@ static inline char *ascii_format_integer(int64_t value, char *end)
 /* mantissa * 10^power, for a mantissa above 0. Also false if that is no normal double. */
 bool sdb__digits_to_double(uint64_t mantissa, int power, double *out);
 
+/* A finite r >= 0 rounded to 1 to 17 digits, of which the first stands for 10^*out_power. */
+bool sdb__digits_round(double r, int count, uint64_t *out_number, int *out_power);
+
 /*
- * The first 1 to DOUBLE_DIGITS_MAX digits of a finite r >= 0. The first digit stands for
- * 10^*out_power.
+ * A finite r > 0 as about result * 10^*out_power, with 18 or 19 digits. Like SQLite, it multiplies
+ * by only 64 bits of a power of ten, so the last digit may be one too low.
  */
-bool sdb__digits_of_double(double r, int count, char *out_digits, int *out_power);
+uint64_t sdb__digits_estimate(double r, int *out_power);
 
 /*
  * Writes a finite r >= 0 as printf's %f, %e, %E, %g or %G does, but with zeros after the first

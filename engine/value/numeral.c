@@ -14,6 +14,7 @@
 #include "engine/base/c_locale.h"
 #include "engine/base/inline.h"
 #include "engine/value/digits.h"
+#include "engine/value/real_text.h"
 #include "engine/value/value.h"
 
 enum { EXACT_DIGITS = 19, EXACT_POWER = 22, LONGEST = 800 };
@@ -150,47 +151,9 @@ enum numeral sdb__numeral_read(const void *text, size_t size, struct value *out)
 
 /* ---- writing ------------------------------------------------------------------------------ */
 
-enum { DIGITS = 15 };
-
-/* The first digits of r ≥ 0, rounded; returns the power of ten that the very first stands for. */
-static int find_digits(double r, char digits[DIGITS])
-{
-    char text[40];
-    const char *e;
-    int power;
-
-    if (sdb__digits_of_double(r, DIGITS, digits, &power)) return power;
-    (void)c_snprintf(text, sizeof text, "%.*e", DIGITS - 1, r);
-    for (e = text; *e != 'e'; e++)
-        if (is_digit((uint8_t)*e)) *digits++ = *e;
-    return (int)strtol(e + 1, NULL, 10);
-}
-
 size_t sdb__numeral_write(char to[NUMERAL_MOST], double r)
 {
-    char digits[DIGITS];
-    int count = DIGITS, power, at = 0;
-
-    if (isinf(r)) return (size_t)snprintf(to, NUMERAL_MOST, r < 0 ? "-Inf" : "Inf");
-    power = find_digits(fabs(r), digits);
-    while (count > 1 && digits[count - 1] == '0') count--;
-    if (r < 0) to[at++] = '-';
-    if (power < -4 || power >= DIGITS) { /* 1.5e+20 */
-        to[at++] = digits[0];
-        to[at++] = '.';
-        if (count == 1) to[at++] = '0';
-        for (int i = 1; i < count; i++) to[at++] = digits[i];
-        to[at++] = 'e';
-        to[at++] = power < 0 ? '-' : '+';
-        to[at] = '0';
-        at += abs(power) < 100 ? 2 : 3;
-        (void)ascii_format_integer(abs(power), to + at);
-        to[at] = '\0';
-        return (size_t)at;
-    }
-    for (int i = power < 0 ? power : 0; i < count || i <= power + 1; i++) { /* 0.015, 1500.0 */
-        to[at++] = i >= 0 && i < count ? digits[i] : '0';
-        if (i == power) to[at++] = '.';
-    }
-    return (size_t)at;
+    if (!isfinite(r))
+        return (size_t)snprintf(to, NUMERAL_MOST, isnan(r) ? "NaN" : r < 0 ? "-Inf" : "Inf");
+    return sdb__real_write(to, sdb__real_as_sqlite(r), NOTATION_SQLITE);
 }

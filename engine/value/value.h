@@ -95,7 +95,7 @@ enum numeral { NUMERAL_NONE, NUMERAL_PART, NUMERAL_WHOLE };
  * fits, otherwise a real number; 0 if there is none. WHOLE: nothing but blanks follows.
  */
 enum numeral sdb__numeral_read(const void *text, size_t size, struct value *out);
-/* Writes a real number with 15 digits, and a point or an exponent. Returns its size. */
+/* Writes a real as SQLite does (real_text.h), and a NUL. Returns the size of the text. */
 enum { NUMERAL_MOST = 32 };
 size_t sdb__numeral_write(char to[NUMERAL_MOST], double r);
 

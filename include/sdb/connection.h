@@ -22,8 +22,7 @@ typedef enum sdb_feature {
     SDB_FEATURE_QUOTED_STRINGS, /* off: "word" that names no column is an error, not a string */
     SDB_FEATURE_FILES,          /* off: COPY, read_csv and the other file functions are refused */
     SDB_FEATURE_COMMENTS,       /* off: a comment in a statement is a syntax error */
-    SDB_FEATURE_FOREIGN_KEY_ACTIONS, /* off: every foreign key acts as if it had NO ACTION */
-    SDB_FEATURE_STANDARD_ORDER  /* off: writes follow SQLite's order (PRAGMA write_order) */
+    SDB_FEATURE_FOREIGN_KEY_ACTIONS /* off: every foreign key acts as if it had NO ACTION */
 } sdb_feature;
 
 /*

@@ -88,11 +88,11 @@ static sdb_status collect_private_names(struct reader_profile *profile, const sd
 
 /* ---- the main connection ------------------------------------------------------------------ */
 
-/* With SQLite's order of writes, a query outside a transaction ends PRAGMA defer_foreign_keys. */
+/* In SQLite's dialect, a query outside a transaction ends PRAGMA defer_foreign_keys. */
 static bool must_run_all_queries(const sdb_sql *sql)
 {
     return sql->guard.fn || sql->databases[DATABASE_MAIN].is_exclusive ||
-           (sql->defer_references && !session_is_open(sql) && session_has_sqlite_order(sql));
+           (sql->defer_references && !session_is_open(sql));
 }
 
 struct reader_profile *sdb__reader_profile_new(const sdb_sql *sql)

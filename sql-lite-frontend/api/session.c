@@ -190,7 +190,6 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
                options->size < sizeof sql->options ? options->size : sizeof sql->options);
     /* A program that opens attached databases itself has not agreed to other file access. */
     if (sql->options.attach) sql->pragmas.disabled = 1u << SDB_FEATURE_FILES;
-    if (MUTANT(sqlite_order_by_default)) sql->pragmas.disabled |= 1u << SDB_FEATURE_STANDARD_ORDER;
     if (MUTANT(recursive_triggers_by_default)) sql->pragmas.recursive_triggers = true;
     if (!sql->options.memory_bytes)
         sql->options.memory_bytes = sdb__memory_default(STATEMENT_MEMORY, 4);
@@ -313,7 +312,7 @@ void sdb_sql_on_progress(sdb_sql *sql, int (*fn)(void *context), void *context)
 void sdb_sql_on_row(sdb_sql *sql, sdb_row_change_fn fn, void *context)
 {
     /* A hook can see the order of rows. */
-    if (fn && !sql->hooks.row && session_has_sqlite_order(sql)) session_expire_plans(sql);
+    if (fn && !sql->hooks.row) session_expire_plans(sql);
     sql->hooks.row = fn;
     sql->hooks.row_context = context;
 }

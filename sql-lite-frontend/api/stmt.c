@@ -76,7 +76,7 @@ static INLINE sdb_status begin_reading(struct sdb_stmt *s)
     s->want = 1;
     if (s->own_txns) {
         /* In SQLite, the implicit transaction of a query also ends PRAGMA defer_foreign_keys. */
-        if (SELDOM(sql->defer_references) && s->uses.reads && session_has_sqlite_order(sql))
+        if (SELDOM(sql->defer_references) && s->uses.reads && !s->parse.is_standard)
             sql->defer_references = false;
         /* A guest's small result is read at once, so that it survives the owner. */
         if (sql->databases[DATABASE_MAIN].epoch) s->want = ROWS;

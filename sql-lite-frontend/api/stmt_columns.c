@@ -4,6 +4,7 @@
  * which database it changes.
  */
 #include "engine/base/status.h"
+#include "engine/value/real_text.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/write_order.h"
 #include "sql-lite-frontend/api/front_end.h"
@@ -11,7 +12,6 @@
 #include "sql-lite-frontend/exec/taken_messages.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/resolve/message_loss.h"
-#include "sql-lite-frontend/resolve/real_digits.h"
 #include "sql-lite-frontend/schema/nested_type.h"
 #include "sql-lite-frontend/schema/strict.h"
 
@@ -154,15 +154,13 @@ bool sdb__stmt_is_on_only_row(const sdb_stmt *stmt)
 sdb_slice sdb_stmt_text(sdb_stmt *stmt, unsigned column)
 {
     const struct value *value = stmt_value_at(stmt, column);
-    struct value text;
+    char *text;
 
     if (value_is_bytes(value)) return (sdb_slice){value->data, value->size};
-    if (value->type != VALUE_REAL || !stmt->sql->pragmas.real_digits)
+    if (value->type != VALUE_REAL || !stmt->parse.is_standard)
         return sdb__value_slice(&stmt->texts, value);
-    text = *value;
-    if (sdb__real_to_text(&stmt->texts, stmt->sql->pragmas.real_digits, &text) != SDB_OK)
-        return (sdb_slice){NULL, 0};
-    return sdb__value_slice(&stmt->texts, &text);
+    text = sdb__arena_alloc(&stmt->texts, REAL_TEXT_MAX);
+    return (sdb_slice){text, text ? sdb__real_write_standard(text, value->r) : 0};
 }
 
 /* ---- what it changes ---------------------------------------------------------------------- */

@@ -138,6 +138,7 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
     s->run.memory_most = s->sql->options.memory_bytes;
     s->run.schema = s->sql->schema;
     s->planner = (struct planner){.p = &s->parse, .schema = s->sql->schema, .run = &s->run,
+                                  .has_sqlite_order = !s->parse.is_standard,
                                   .retry.is_second_plan = s->avoids_vectors};
     s->avoids_vectors = false;
     s->sql->schema->uses++; /* it has the tables that the plan reads */

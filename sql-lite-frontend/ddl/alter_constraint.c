@@ -358,7 +358,7 @@ static sdb_status check_conversion(struct sdb_stmt *stmt, const struct table *ta
     return stmt->parse.status;
 }
 
-/* A cast would keep only 15 digits of a real, and take the bytes of a vector for characters. */
+/* A cast would take the bytes of a vector for characters, and write infinity as a word. */
 static void add_exact_text(struct sql_text *t, const struct column *column)
 {
     const bool is_vector = column_is_vector(column, &(struct embedding){0}) ||
@@ -374,16 +374,11 @@ static void add_exact_text(struct sql_text *t, const struct column *column)
     sdb__text_add(t, "::TEXT END");
 }
 
-/*
- * The text of an undecided column. quote() has 15 or 17 digits, but a cell may have had 16. It
- * writes infinity as a finite number, whereas Inf makes the cast to DECIMAL fail.
- */
+/* The text of an undecided column. Inf, unlike 9e999, makes the cast to DECIMAL fail. */
 static void add_imported_text(struct sql_text *t, const struct column *column, bool is_decimal)
 {
-    static const char real[] =
-        "iif(CAST(format('%!.16g', @) AS REAL) = @ AND length(format('%!.16g', @)) < "
-        "length(quote(@)), format('%!.16g', @), replace(quote(@), '9.0e+999', 'Inf'))";
-    const char *const parts[] = {"CASE typeof(@) WHEN 'real' THEN replace(", real, ", '.0e', 'e')",
+    const char *const parts[] = {"CASE typeof(@) WHEN 'real' THEN ",
+                                 "replace(to_json(@), '9e999', 'Inf')",
                                  is_decimal ? "::DECIMAL::TEXT" : "", " ELSE @::TEXT END"};
 
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)

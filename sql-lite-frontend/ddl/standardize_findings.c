@@ -2,7 +2,6 @@
 /* standardize_findings.c: the result rows of a conversion, which spill to a file like any. */
 #include <stdio.h>
 
-#include "engine/base/c_locale.h"
 #include "engine/text/utf8.h"
 #include "sql-lite-frontend/ddl/standardize.h"
 #include "sql-lite-frontend/ddl/standardize_job.h"
@@ -82,17 +81,12 @@ static void write_bytes_excerpt(const struct value *value, char out[EXCERPT_SIZE
 
 const char *sdb__standardize_excerpt(const struct value *value, char out[EXCERPT_SIZE])
 {
-    struct value back;
-
     if (value->type == VALUE_NULL) {
         (void)snprintf(out, EXCERPT_SIZE, "NULL");
     } else if (value->type == VALUE_INT) {
         (void)snprintf(out, EXCERPT_SIZE, "%lld", (long long)value->i);
     } else if (value->type == VALUE_REAL) {
-        out[sdb__numeral_write(out, value->r)] = '\0';
-        if (sdb__numeral_read(out, strlen(out), &back) == NUMERAL_WHOLE &&
-            sdb__value_double(&back) != value->r)
-            (void)c_snprintf(out, EXCERPT_SIZE, "%.17g", value->r);
+        (void)sdb__numeral_write(out, value->r);
     } else {
         write_bytes_excerpt(value, out);
     }

@@ -42,7 +42,7 @@ static bool can_append(const struct changer *c)
     if (!table_has_engine(table) || !sdb__engine_find(table->spec->name)->append || c->triggers ||
         table->checks || w->references || w->generated_count || w->eval.run->sql->hooks.row ||
         w->eval.run->sql->hooks.before_row || w->eval.run->quota || w->type_checks ||
-        w->eval.run->sql->pragmas.real_digits || c->target_count != table->column_count)
+        c->target_count != table->column_count)
         return false;
     for (int column = 0; column < (int)table->column_count; column++) {
         unsigned i = 0;

@@ -190,8 +190,7 @@ static sdb_status key_of(struct writer *w, const struct value *old, sdb_slice *o
 static sdb_status show_rowid(struct writer *w)
 {
     TRY(sdb__value_apply(&w->eval.texts, AFFINITY_INTEGER, w->number_at));
-    return w->number_at->type == VALUE_INT || w->table->without_rowid ||
-                   !session_has_sqlite_order(w->eval.run->sql)
+    return w->number_at->type == VALUE_INT || w->table->without_rowid || !w->has_sqlite_order
                ? SDB_OK : sdb__number_mismatch(w);
 }
 
@@ -286,7 +285,7 @@ static sdb_status insert_into_view(struct changer *c, struct rowlist *returned)
 
     for (unsigned i = 0; i < w->table->column_count; i++)
         if (w->table->columns[i].affinity == AFFINITY_REAL && w->row[i].type == VALUE_INT &&
-            session_has_sqlite_order(w->eval.run->sql))
+            w->has_sqlite_order)
             w->row[i] = value_real((double)w->row[i].i);
     return run_instead(c, NULL, w->row, returned);
 }

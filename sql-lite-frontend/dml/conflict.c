@@ -54,7 +54,7 @@ static bool names_key(const struct writer *w, const struct upsert *upsert,
                       const struct index *index)
 {
     if (!sdb__upsert_is_for(w, upsert, index)) return false;
-    for (unsigned i = 0; session_has_sqlite_order(w->eval.run->sql) && i < w->trial_count; i++)
+    for (unsigned i = 0; w->has_sqlite_order && i < w->trial_count; i++)
         if (sdb__upsert_is_for(w, upsert, w->update_trials[i].index))
             return w->update_trials[i].index == index;
     return true;
@@ -138,8 +138,7 @@ static bool is_for_some(const struct writer *w, const struct upsert *upsert)
 void sdb__writer_order(struct writer *w, struct parse *p)
 {
     const struct table *table = w->table;
-    const bool is_sqlite = session_has_sqlite_order(w->eval.run->sql) && !table->is_view &&
-                           !table->spec;
+    const bool is_sqlite = w->has_sqlite_order && !table->is_view && !table->spec;
     const bool rowid_first = is_sqlite && !table->without_rowid &&
                              (w->upserts || w->conflict != CONFLICT_DEFAULT ||
                               table->rowid_conflict != CONFLICT_REPLACE);

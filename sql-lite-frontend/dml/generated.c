@@ -18,7 +18,6 @@
 #include "sql-lite-frontend/method/drift.h"
 #include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/resolve/generated_value.h"
-#include "sql-lite-frontend/resolve/real_digits.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
 struct needing {
@@ -169,26 +168,11 @@ static sdb_status to_stored_form(struct writer *w, const struct column *column, 
     return status == SDB_END ? SDB_OK : status;
 }
 
-/* PRAGMA fp_digits applies to the reals that are assigned to TEXT columns. */
-static sdb_status apply_real_digits(struct writer *w, int digits)
-{
-    for (unsigned i = 0; i < w->table->column_count; i++) {
-        const struct column *column = &w->table->columns[i];
-
-        if (column->affinity == AFFINITY_TEXT && column->policy != POLICY_ROUND &&
-            !strict_is_own(column->strict))
-            TRY(sdb__real_to_text(&w->eval.texts, digits, &w->row[i]));
-    }
-    return SDB_OK;
-}
-
 sdb_status sdb__writer_generate(struct writer *w)
 {
     const struct table *table = w->table;
     const struct value *value;
 
-    if (w->eval.run->sql->pragmas.real_digits)
-        TRY(apply_real_digits(w, w->eval.run->sql->pragmas.real_digits));
     if (!w->generated_count && !table->triggers) return SDB_OK;
     for (unsigned i = 0; i < table->column_count; i++)
         if (!table->columns[i].generated && (int)i != table->rowid)

@@ -180,7 +180,7 @@ static struct sources join_first(struct parse *p, struct sources from)
 static void complete_search(struct planner *planner, struct resolver *r, struct changer *c,
                             const struct change *change, struct select *core, struct select *over)
 {
-    const bool is_sqlite = session_has_sqlite_order(planner->run->sql);
+    const bool is_sqlite = planner->has_sqlite_order;
     const struct source *target = core->from.first;
     struct row_effects effects = {0};
     const struct item *last_value;
@@ -428,7 +428,7 @@ static bool plan_triggers(struct planner *planner, struct changer *c)
     if (!w->table->triggers) return true;
     for (const struct index *i = w->table->indexes; i; i = i->next)
         replaces = replaces || i->conflict == CONFLICT_REPLACE;
-    if (session_has_sqlite_order(planner->run->sql)) w->conflict = CONFLICT_REPLACE; /* inherited */
+    if (planner->has_sqlite_order) w->conflict = CONFLICT_REPLACE; /* inherited */
     if (planner->run->sql->pragmas.recursive_triggers && c->kind != STATEMENT_DELETE &&
         !c->is_view && replaces &&
         sdb__triggers_plan(planner, w, STATEMENT_DELETE, NULL, 0, w->other, &w->removal) != SDB_OK)

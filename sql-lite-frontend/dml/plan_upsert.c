@@ -65,7 +65,7 @@ static bool make_plain_value(void *excluded, struct expr *x)
 static void prepare_action(struct changer *c, struct source *excluded, struct expr *x)
 {
     (void)sdb__expr_walk(x, sdb__change_pin_subquery, c);
-    if (session_has_sqlite_order(c->writer->eval.run->sql))
+    if (c->writer->has_sqlite_order)
         (void)sdb__expr_walk_deep(x, make_plain_value, excluded);
 }
 

@@ -35,7 +35,7 @@ static INLINE sdb_status check_type(struct writer *w, unsigned column)
 
 sdb_status sdb__writer_check_types_early(struct writer *w)
 {
-    if (!session_has_sqlite_order(w->eval.run->sql)) return SDB_OK;
+    if (!w->has_sqlite_order) return SDB_OK;
     for (unsigned i = 0; i < w->table->column_count; i++)
         if (w->table->columns[i].strict.type && !w->table->columns[i].generated &&
             (int)i != w->table->rowid)
@@ -84,7 +84,7 @@ static sdb_status check_columns(struct writer *w)
     const unsigned count = w->table->column_count;
     unsigned i;
 
-    while (session_has_sqlite_order(w->eval.run->sql) && (i = find_null(w)) < count)
+    while (w->has_sqlite_order && (i = find_null(w)) < count)
         TRY(resolve_null(w, i));
     for (i = 0; i < count; i++) {
         if ((int)i == w->table->rowid) continue;
@@ -151,7 +151,6 @@ static APART sdb_status convert_and_check(struct writer *w, bool *out_skip)
 sdb_status sdb__writer_validate(struct writer *w, bool *out_skip)
 {
     *out_skip = false;
-    return w->generated_count || w->type_checks || w->table->checks ||
-                   w->eval.run->sql->pragmas.real_digits || !has_final_values(w)
+    return w->generated_count || w->type_checks || w->table->checks || !has_final_values(w)
                ? convert_and_check(w, out_skip) : SDB_OK;
 }

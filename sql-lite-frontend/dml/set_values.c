@@ -23,6 +23,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
@@ -80,11 +81,21 @@ static bool sees_own_update(const struct table *table, const struct items *exprs
                               &(struct changed_reads){&query, table, effects->changes, 0}));
 }
 
+/* Random values do not depend on the rows that were changed before, unlike those of other calls. */
+static bool ignores_order(void *context, struct expr *x)
+{
+    const struct function *f = x->kind == EXPR_CALL ? x->function : NULL;
+
+    (void)context;
+    return !f || !f->scalar || f->purity != IMPURE ||
+           (!f->is_user_defined && sdb__words_contain("random randomblob uuid", f->name));
+}
+
 struct set_values *sdb__set_new(struct planner *planner, struct changer *c,
                                 const struct items *exprs, const struct source *target,
                                 const struct row_effects *effects, bool has_other_sources)
 {
-    const bool is_sqlite = session_has_sqlite_order(planner->run->sql) && !c->is_merge_action;
+    const bool is_sqlite = planner->has_sqlite_order && !c->is_merge_action;
     const bool reaches = effects_reach_later_rows(effects);
     bool reads_row = false, has_subquery = false, is_steady = true, is_needed;
     struct set_values *set;
@@ -93,7 +104,8 @@ struct set_values *sdb__set_new(struct planner *planner, struct changer *c,
     for (const struct item *i = exprs->first; i; i = i->next) {
         reads_row |= !sdb__expr_walk_deep(i->expr, is_not_of_source, (void *)target);
         has_subquery |= sdb__expr_has_select(i->expr);
-        is_steady &= sdb__expr_is_steady(i->expr, true);
+        is_steady &= is_sqlite ? sdb__expr_walk_deep(i->expr, ignores_order, NULL)
+                               : sdb__expr_is_steady(i->expr, true);
     }
     is_needed = reaches && reads_row && !c->is_view && !MUTANT(set_ignores_changed_row);
     if (is_sqlite && has_other_sources) /* SQLite computes the values of UPDATE FROM first */

@@ -140,6 +140,7 @@ static sdb_status plan_one(struct planner *planner, struct writer *w, const stru
     TRY(nested_check_stack(level, 0));
     r.watch = planner->run->sql->watching;
     TRY(sdb__parse_statement(own.arena, trigger->text, strlen(trigger->text), &own, &size));
+    planner->has_sqlite_order = !own.statement->definition->is_standard;
     over = sdb__parse_alloc(&own, sizeof *over);
     if (trigger->event != STATEMENT_DELETE)
         add_row(planner, &r, w->table, "new", over, bindings, w->row, w->number_at);
@@ -179,11 +180,13 @@ static sdb_status plan_deeper(struct triggers *t)
 {
     struct planner *planner = t->planner;
     const struct firing *before = planner->firing;
+    const bool had_sqlite_order = planner->has_sqlite_order;
     sdb_status status;
 
     planner->firing = t->again;
     status = plan_one(planner, t->writer, t->again->trigger, t->conflict, t->old, &t->deeper);
     planner->firing = before;
+    planner->has_sqlite_order = had_sqlite_order;
     session_changed(planner->run->sql); /* the statement may be running, and its plan has grown */
     if (status != SDB_OK && planner->p->status == SDB_OK)
         planner->p->status = sdb__status_add(status, "trigger \"%s\"", t->again->trigger->name);
@@ -196,7 +199,7 @@ sdb_status sdb__triggers_plan(struct planner *planner, struct writer *writer,
 {
     const struct sdb_sql *sql = planner->run->sql;
     /* A temporary table lists its oldest trigger first. In SQLite, the newest fires first. */
-    const bool reverses = writer->table->database == DATABASE_TEMP && session_has_sqlite_order(sql);
+    const bool reverses = writer->table->database == DATABASE_TEMP && writer->has_sqlite_order;
 
     *out = NULL;
     if (sql->no_triggers) return SDB_OK;

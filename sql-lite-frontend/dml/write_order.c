@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * write_order.c: the order of rows under PRAGMA write_order = sqlite.
+ * write_order.c: the order of rows in SQLite's dialect.
  *
  * SQLite has two ways to run an UPDATE or DELETE. With two passes, it collects the keys of the rows
  * and then changes them in key order. With one pass, it changes each row when its scan reaches it,
@@ -338,8 +338,7 @@ bool sdb__order_as_sqlite(struct planner *planner, struct resolver *r, struct ch
 /* SQLite inserts each row as it is computed, but computes all first for triggers and RETURNING. */
 void sdb__order_insert(struct changer *c, struct select *select)
 {
-    if (!session_has_sqlite_order(c->writer->eval.run->sql) || !c->is_direct ||
-        !sdb__select_reads_last_rowid(select))
+    if (!c->writer->has_sqlite_order || !c->is_direct || !sdb__select_reads_last_rowid(select))
         return;
     c->is_direct = c->reads_singly = !c->triggers && !c->returning;
 }

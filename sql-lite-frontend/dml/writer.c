@@ -101,6 +101,7 @@ struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, stru
     for (const struct index *i = table->indexes; i; i = i->next) indexes++;
     w->planner = planner;
     w->table = table;
+    w->has_sqlite_order = planner->has_sqlite_order;
     planner->run->sql->locking.planned.writes |= 1u << table->database;
     planner->uses_counters |= table->autoincrement;
     if (table->autoincrement)

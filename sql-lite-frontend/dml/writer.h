@@ -69,6 +69,7 @@ struct writer {
     unsigned trial_count;
     bool goes_on;            /* the statement has given a row a number, or was asked for one */
     bool is_adding_column; /* the row is an old one, and may get failed values */
+    bool has_sqlite_order;   /* its statement is in SQLite's dialect (docs/sql-write-order.md) */
     bool has_replaced;       /* it has removed rows that were in the way */
     /* By index, for those with a method; or of a virtual table. NULL: the table has neither. */
     struct method_ref *method_refs;

@@ -232,6 +232,7 @@ struct planner {
     unsigned groups;      /* that there are */
     double runs;          /* how often a query within is run, about; 0: nobody knows */
     bool live;            /* what is planned runs while the statement changes rows, and sees them */
+    bool has_sqlite_order; /* the statement or trigger being planned is in SQLite's dialect */
     struct retry retry;
     bool is_in_step;      /* what is planned runs in each step of a recursion */
     bool runs_often;      /* without `runs`: probably more than RUNS_FEW times */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* func_encode.c: text and bytes, written otherwise: as digits, as SQL, by their sound. */
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
-#include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/text/base64.h"
 #include "engine/text/hex.h"
@@ -109,28 +109,6 @@ static sdb_status f_unhex(ARGS)
 
 /* ---- SQL ---------------------------------------------------------------------------------- */
 
-/* What reads back as the same number: with 17 digits, if text has too few. */
-static sdb_status quote_real(const struct call *call, double r, struct value *out)
-{
-    const struct value real = value_real(r);
-    struct value back;
-    char text[40];
-    int size;
-
-    TRY(sdb__value_to_text(call->arena, &real, out));
-    if (r - r != 0) { /* infinite */
-        *out = value_text(r > 0 ? "9.0e+999" : "-9.0e+999", r > 0 ? 8 : 9);
-        return SDB_OK;
-    }
-    if (sdb__numeral_read(out->data, out->size, &back) == NUMERAL_WHOLE &&
-        sdb__value_double(&back) == r)
-        return SDB_OK;
-    size = c_snprintf(text, sizeof text, "%.17g", r);
-    if (!strpbrk(text, ".e")) size += snprintf(text + size, sizeof text - (size_t)size, ".0");
-    *out = value_text(text, (size_t)size);
-    return sdb__value_keep(call->arena, out);
-}
-
 static sdb_status f_quote(ARGS)
 {
     size_t size = 0;
@@ -143,8 +121,11 @@ static sdb_status f_quote(ARGS)
         return SDB_OK;
     }
     if (x.type == VALUE_BLOB) TRY(f_hex(call, args, count, &x));
-    if (x.type == VALUE_REAL) return quote_real(call, x.r, out);
-    if (x.type == VALUE_INT) return sdb__value_to_text(call->arena, &x, out);
+    if (x.type == VALUE_REAL && isinf(x.r)) {
+        *out = x.r > 0 ? value_text("9.0e+999", 8) : value_text("-9.0e+999", 9);
+        return SDB_OK;
+    }
+    if (value_is_number(&x)) return sdb__value_to_text(call->arena, &x, out);
     TRY(alloc(call, 2 * (size_t)x.size + 3, &data));
     if (args[0]->type == VALUE_BLOB) data[size++] = 'X';
     data[size++] = '\'';

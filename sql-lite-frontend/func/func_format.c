@@ -15,6 +15,7 @@
 #include "engine/base/status.h"
 #include "engine/text/json.h"
 #include "engine/value/digits.h"
+#include "engine/value/real_text.h"
 #include "sql-lite-frontend/expr/function.h"
 
 /* A larger width or precision acts like this one: both exceed the length limit of a value. */
@@ -385,6 +386,8 @@ static sdb_status put_real(struct output *o, struct conversion *c, double r)
         (void)find_digits(text + sign, &digits);
         size = digits < DIGITS_MOST ? shorten(text + sign, size) : 0;
     }
+    if (c->characters && c->letter == 'g' && precision == REAL_DIGITS_MAX && !c->alternate)
+        size = sdb__numeral_write(text + sign, fabs(r));
     size = size ? sign + size : write_by_libc(text, sizeof text, c, precision, r);
     if (c->commas && !memchr(text, 'e', size) && !memchr(text, 'E', size))
         size = part_thousands(text, size);

@@ -593,8 +593,7 @@ void sdb__keep_late(struct op *keep, bool often)
 
 void sdb__keep_follow_writes(const struct planner *planner, struct op *keep)
 {
-    ((struct keep_op *)keep)->follows_writes =
-        planner->live && session_has_sqlite_order(planner->run->sql);
+    ((struct keep_op *)keep)->follows_writes = planner->live && planner->has_sqlite_order;
 }
 
 void sdb__keep_by(struct op *keep, const struct hashing *by, struct code **filters,

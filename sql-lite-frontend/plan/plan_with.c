@@ -77,7 +77,7 @@ static sdb_status plan_parts(struct planner *planner, struct with *with)
     }
     with->shared = s;
     s->epoch = &planner->run->runs;
-    s->is_read_late = planner->live && session_has_sqlite_order(planner->run->sql);
+    s->is_read_late = planner->live && planner->has_sqlite_order;
     s->collations = collations;
     for (unsigned i = 0; i < with->fact_count; i++)
         collations[i] = with->select->columns[i].collation;

@@ -32,7 +32,6 @@
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/pragma/settings.h"
-#include "sql-lite-frontend/resolve/real_digits.h"
 #include "sql-lite-frontend/schema/file_access.h"
 
 enum {
@@ -103,43 +102,6 @@ static struct value tell_loading_dump(const struct asking *a)
 static sdb_status set_loading_dump(struct sdb_sql *sql, const struct statement *pragma)
 {
     sdb__dump_declare(sql, is_on(pragma->expr));
-    return SDB_OK;
-}
-
-static struct value tell_write_order(const struct asking *a)
-{
-    const char *name = session_has_sqlite_order(a->sql) ? "sqlite" : "standard";
-
-    return value_text(name, strlen(name));
-}
-
-static sdb_status set_write_order(struct sdb_sql *sql, const struct statement *pragma)
-{
-    const char *word = word_of(pragma->expr);
-    const bool is_standard = word && sdb__name_compare(word, "standard") == 0;
-
-    if (!is_standard && (!word || sdb__name_compare(word, "sqlite") != 0))
-        return FAIL(SDB_INVALID, "PRAGMA write_order must be standard or sqlite");
-    (void)sdb_sql_feature(sql, SDB_FEATURE_STANDARD_ORDER, is_standard);
-    return SDB_OK;
-}
-
-static struct value tell_digits(const struct asking *a)
-{
-    const unsigned digits = a->sql->pragmas.real_digits;
-
-    return value_int(digits ? digits : REAL_DIGITS_DEFAULT);
-}
-
-static sdb_status set_digits(struct sdb_sql *sql, const struct statement *pragma)
-{
-    const int64_t digits = number_of(pragma->expr, 0);
-
-    if (digits < REAL_DIGITS_MIN || digits > REAL_DIGITS_MAX)
-        return FAIL(SDB_INVALID, "PRAGMA fp_digits must be between %d and %d", REAL_DIGITS_MIN,
-                    REAL_DIGITS_MAX);
-    sql->pragmas.real_digits = digits == REAL_DIGITS_DEFAULT ? 0 : (uint8_t)digits;
-    session_expire_plans(sql);
     return SDB_OK;
 }
 
@@ -491,7 +453,6 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(foreign_key_list, LISTS, .tell = NULL)                                                       \
     X(foreign_keys, PLANS, .tell = tell_switch, .set = set_foreign_keys,                           \
       .number = AT(pragmas.references))                                                            \
-    X(fp_digits, 0, .tell = tell_digits, .set = set_digits)                                        \
     X(freelist_count, OF_DATABASE, FIGURE(FREE_PAGES))                                             \
     X(full_column_names, 0, FIXED(0))                                                              \
     X(fullfsync, 0, FIXED(0))                                                                      \
@@ -539,8 +500,7 @@ static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragm
     X(user_version, KEPT | WHEN_RUN, .set = keep_setting)                                          \
     X(wal_autocheckpoint, OF_DATABASE | ANSWERS, FIGURE(CHECKPOINT_PAGES))                         \
     X(wal_checkpoint, WHEN_RUN, .set = checkpoint)                                                 \
-    X(writable_schema, PLANS, SWITCH(pragmas.bears_mistakes))                                      \
-    X(write_order, WHEN_RUN, .tell = tell_write_order, .set = set_write_order)
+    X(writable_schema, PLANS, SWITCH(pragmas.bears_mistakes))
 
 #define AS_NUMBER(id, ...) PRAGMA_##id,
 enum { PRAGMAS(AS_NUMBER) PRAGMA_COUNT };
@@ -577,13 +537,17 @@ const char *sdb__pragma_name(int64_t number)
     return number < PRAGMA_COUNT ? entries[number].name : NULL;
 }
 
-static sdb_status refuse_removed(const struct statement *pragma)
+static sdb_status refuse_removed(const struct sdb_sql *sql, const struct statement *pragma)
 {
     const struct expr *x = pragma->expr;
+    const char *word = x ? word_of(x) : NULL;
     char number[NUMERAL_MOST + 1];
 
+    if (word && sdb__name_compare(pragma->name, "write_order") == 0 &&
+        sdb__name_compare(word, sql->is_standard ? "standard" : "sqlite") == 0)
+        return SDB_OK;
     if (!x || x->kind != EXPR_VALUE || !value_is_number(&x->value))
-        return sdb__removed_setting_check(pragma->name, x ? word_of(x) : NULL);
+        return sdb__removed_setting_check(pragma->name, word);
     if (x->value.type == VALUE_REAL) number[sdb__numeral_write(number, x->value.r)] = 0;
     else (void)snprintf(number, sizeof number, "%" PRId64, x->value.i);
     return sdb__removed_setting_check(pragma->name, number);
@@ -594,7 +558,7 @@ sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
     const struct pragma *which = find_pragma(pragma->name);
 
     if (!which) TRY(sdb__refuse_key_pragma(pragma));
-    if (!which) TRY(refuse_removed(pragma));
+    if (!which) TRY(refuse_removed(sql, pragma));
     if (sdb__name_compare(pragma->name, "shrink_memory") == 0) sdb__session_release_memory(sql);
     if (!which || !which->set || (!pragma->expr && which->set != checkpoint)) return SDB_OK;
     const sdb_status status = which->set(sql, pragma);

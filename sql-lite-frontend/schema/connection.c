@@ -131,7 +131,7 @@ sdb_status sdb__session_may_write(const struct sdb_sql *sql)
 
 int sdb_sql_feature(sdb_sql *sql, sdb_feature feature, int on)
 {
-    if ((unsigned)feature > SDB_FEATURE_STANDARD_ORDER) return 0;
+    if ((unsigned)feature > SDB_FEATURE_FOREIGN_KEY_ACTIONS) return 0;
     if (on >= 0 && feature == SDB_FEATURE_FILES) {
         const bool is_readonly = sql->databases[DATABASE_MAIN].is_readonly;
 

@@ -294,12 +294,6 @@ static inline sdb_status session_scanners(const struct sdb_sql *sql, sdb_workers
                ? sdb__db_scanners(sql->databases[DATABASE_MAIN].db, out) : SDB_END;
 }
 
-/* PRAGMA write_order = sqlite */
-static inline bool session_has_sqlite_order(const struct sdb_sql *sql)
-{
-    return !session_has(sql, SDB_FEATURE_STANDARD_ORDER);
-}
-
 /* The statement that is being planned reads a database. DATABASE_ANY stands for main. */
 static inline void session_note_read(struct sdb_sql *sql, int place)
 {

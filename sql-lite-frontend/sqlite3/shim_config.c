@@ -26,16 +26,16 @@ static int switch_pragma(sqlite3 *db, const char *name, int on)
     return shim_run_internal(db, &state, "PRAGMA %s", name) == SQLITE_OK ? state != 0 : -1;
 }
 
-/* A number outside of SQLite's range only asks. */
+/* Only SQLite's default is supported. A number outside of SQLite's range only asks. */
 static int set_fp_digits(sqlite3 *db, int digits)
 {
-    enum { DIGITS_MIN = 4, DIGITS_MAX = 23 };
-    sqlite3_int64 state;
+    enum { DIGITS_MIN = 4, DIGITS_DEFAULT = 17, DIGITS_MAX = 23 };
 
-    if (digits >= DIGITS_MIN && digits <= DIGITS_MAX &&
-        shim_run_internal(db, NULL, "PRAGMA fp_digits = %d", digits) != SQLITE_OK)
-        return -1;
-    return shim_run_internal(db, &state, "PRAGMA fp_digits") == SQLITE_OK ? (int)state : -1;
+    if (digits < DIGITS_MIN || digits > DIGITS_MAX || digits == DIGITS_DEFAULT)
+        return DIGITS_DEFAULT;
+    (void)shim_failf(db, SQLITE_ERROR, "SQLITE_DBCONFIG_FP_DIGITS supports only 17 digits, got %d; "
+                     "use format('%%!.%dg', x)", digits, digits);
+    return -1;
 }
 
 static unsigned option_bit(int what)

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "engine/base/c_locale.h"
+#include "engine/value/real_text.h"
 
 enum { DIGITS = 16, DIGITS_EXACT = 26, PRECISION_MAX = 100000000 };
 
@@ -117,6 +118,17 @@ static void round_to(struct decimal *n, int count)
     while (n->count && n->digits[n->count - 1] == '0') n->count--;
 }
 
+/* At exactly 17 digits, SQLite prefers a shorter number that reads back. */
+static struct decimal decimal_as_sqlite(double magnitude)
+{
+    const struct real_digits d = sdb__real_as_sqlite(magnitude);
+    struct decimal n;
+
+    n.count = c_snprintf(n.digits, sizeof n.digits, "%llu", (unsigned long long)d.number);
+    n.exponent = d.power + n.count - 1;
+    return n;
+}
+
 /* Appends `count` digits from index `first`, which may be negative. */
 static void add_digits(sqlite3_str *out, const struct decimal *n, int first, int count)
 {
@@ -138,6 +150,7 @@ static void format_finite(sqlite3_str *out, const struct directive *d, char conv
     int whole, size; /* whole: the index of the first digit after the point */
 
     if (is_general && places) places--;
+    if (d->exact && has_exponent && places + 1 == REAL_DIGITS_MAX) n = decimal_as_sqlite(magnitude);
     round_to(&n, places + 1 + (has_exponent ? 0 : n.exponent));
     if (is_general && n.exponent >= -4 && n.exponent <= places) {
         has_exponent = false;

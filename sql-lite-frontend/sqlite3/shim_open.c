@@ -20,7 +20,6 @@
 #include "index/kv/core/log_archive.h"
 #include "sql-lite-frontend/sqlite3/bridge.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
-#include "engine/base/mutant.h"
 #include "engine/platform/os.h"
 #include "sql-lite-frontend/schema/file_access.h"
 #include "sql-lite-frontend/sqlite3/shim_reader.h"
@@ -457,7 +456,6 @@ int shim_connect(sqlite3 *db, struct database *database)
     if (shim_note(db, sdb_sql_open(database->db, &options, &db->sql)) != SQLITE_OK) return db->code;
     sdb_sql_use_locks(db->sql);
     sdb__sql_set_write_turn(db->sql, shim_txn_write_turn);
-    (void)sdb_sql_feature(db->sql, SDB_FEATURE_STANDARD_ORDER, MUTANT(drop_in_standard_order));
     sdb_sql_on_warning(db->sql, shim_warn, db);
     shim_watch(db, db->sql);
     return SQLITE_OK;
@@ -503,11 +501,7 @@ int shim_open_private(sqlite3 *db, const char *schema, sqlite3 **out)
     own->busy_context = db->busy_context;
     database->uses++;
     code = shim_connect(own, database);
-    if (code == SQLITE_OK) {
-        (void)sdb_sql_feature(own->sql, SDB_FEATURE_STANDARD_ORDER,
-                              sdb_sql_feature(db->sql, SDB_FEATURE_STANDARD_ORDER, -1));
-        sdb__file_access_inherit(own->sql, db->sql);
-    }
+    if (code == SQLITE_OK) sdb__file_access_inherit(own->sql, db->sql);
     code = code == SQLITE_OK ? shim_pass_limits(db, own->sql) : shim_fail(db, code, own->message);
     if (code == SQLITE_OK)
         *out = own;

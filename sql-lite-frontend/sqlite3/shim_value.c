@@ -158,7 +158,7 @@ sqlite3_value *shim_value_of_real(double real)
     char text[32];
 
     if (real != real) return new_value(SDB_NULL, 0, 0, (sdb_slice){"", 0});
-    (void)sqlite3_snprintf(sizeof text, text, "%!.15g", real);
+    (void)sqlite3_snprintf(sizeof text, text, "%!.17g", real);
     return new_value(SDB_REAL, integer, real, (sdb_slice){text, strlen(text)});
 }
 

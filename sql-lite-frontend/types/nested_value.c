@@ -2,9 +2,12 @@
 /* nested_value.c: converts between SQL values and the members of lists and structs. */
 #include "sql-lite-frontend/types/nested_value.h"
 
+#include <math.h>
+
 #include "engine/base/status.h"
 #include "engine/text/hex.h"
 #include "engine/text/json_walk.h"
+#include "engine/value/real_text.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
 bool sdb__nested_has_json(struct strict type)
@@ -144,6 +147,17 @@ sdb_status sdb__member_read(struct arena *arena, struct json member, struct stri
     return SDB_OK;
 }
 
+static void write_real_member(struct text_writer *w, double r)
+{
+    char text[REAL_TEXT_MAX];
+
+    if (isfinite(r))
+        sdb__write_bytes(w, text,
+                         sdb__real_write(text, sdb__real_shortest(r, REAL_STORED), NOTATION_JSON));
+    else
+        sdb__write_real(w, r);
+}
+
 /* Every byte is escaped, so that the text has the order of the bytes. */
 static void write_blob_member(struct text_writer *w, struct value v)
 {
@@ -175,7 +189,7 @@ sdb_status sdb__member_write(struct text_writer *w, struct arena *arena, struct 
     else if (v.type == VALUE_INT)
         sdb__write_int(w, v.i);
     else if (v.type == VALUE_REAL)
-        sdb__write_real(w, v.r);
+        write_real_member(w, v.r);
     else if (v.type == VALUE_BLOB)
         write_blob_member(w, v);
     else if (type.type == STRICT_DECIMAL || strict_is_nested(type))

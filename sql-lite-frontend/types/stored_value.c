@@ -8,6 +8,7 @@
  */
 #include "sql-lite-frontend/types/stored_value.h"
 
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +16,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
+#include "engine/value/real_text.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/standard_table.h"
@@ -137,6 +139,19 @@ static APART sdb_status apply_policy(const struct column *column, struct arena *
     return status == SDB_INVALID ? SDB_END : status;
 }
 
+/*
+ * A real becomes its shortest decimal. Where that has too many places and the column does not
+ * round, the digits after the 15th count as the error of a computation, as in 0.1 + 0.2.
+ */
+static APART sdb_status real_to_decimal(const struct column *column, struct arena *arena,
+                                        struct value *value)
+{
+    if (column->policy != POLICY_ROUND && column->strict.precision && isfinite(value->r) &&
+        -sdb__real_shortest(value->r, REAL_DOUBLE).power > column->strict.places)
+        value->r = sdb__real_of_digits(sdb__real_rounded(value->r, DBL_DIG));
+    return sdb__real_to_shortest(arena, value);
+}
+
 sdb_status sdb__column_convert_typed(const struct column *column, struct arena *arena,
                                      struct value *value)
 {
@@ -146,6 +161,8 @@ sdb_status sdb__column_convert_typed(const struct column *column, struct arena *
     const unsigned type = column->strict.type;
 
     if (value->type == VALUE_TEXT && strict_is_undecided_decimal(column->strict)) return SDB_OK;
+    if (value->type == VALUE_REAL && type == STRICT_DECIMAL)
+        TRY(real_to_decimal(column, arena, value));
     TRY(sdb__value_apply(arena, (enum affinity)column->affinity, value));
     /* The policy does not matter for a value that SQLite's own types hold as it is. */
     if (value->type == VALUE_NULL ||

@@ -8,6 +8,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/value/real_text.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -102,6 +103,7 @@ static sdb_status convert_operand_value(struct arena *arena, enum strict_type ty
     switch (type) {
     case STRICT_DECIMAL: /* the text "Inf" is not a decimal, and so would sort before all of them */
         if (v->type == VALUE_REAL && isinf(v->r)) *v = value_real(copysign(DBL_MAX, v->r));
+        TRY(sdb__real_to_shortest(arena, v));
         return read_number(&number);
     case STRICT_BOOLEAN:
         return read_number(v) == SDB_OK ? SDB_OK : try_cast(arena, type, v);

@@ -3,9 +3,20 @@
 #include "sql-lite-frontend/types/type_undecided.h"
 
 #include "engine/base/status.h"
+#include "engine/value/real_text.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/types/type_param.h"
+
+/* The cell that an import has read a value from. A real was written in its shortest form. */
+static sdb_status write_as_cell(const struct call *call, const struct value *const *args,
+                                unsigned count, struct value *out)
+{
+    (void)count;
+    *out = *args[0];
+    TRY(sdb__real_to_shortest(call->arena, out));
+    return sdb__value_to_text(call->arena, out, out);
+}
 
 /* What an import stores for a cell with this text, if that value has the same text again. */
 static sdb_status read_as_imported(const struct call *call, const struct value *const *args,
@@ -19,7 +30,7 @@ static sdb_status read_as_imported(const struct call *call, const struct value *
     if (cell->type != VALUE_TEXT) return SDB_OK;
     if (sdb__spelled_type(cell) == STRICT_BOOLEAN) *out = value_int(cell->size == strlen("true"));
     if (sdb__numeral_read(cell->data, cell->size, &number) != NUMERAL_WHOLE) return SDB_OK;
-    TRY(sdb__value_to_text(call->arena, &number, &text));
+    TRY(write_as_cell(call, (const struct value *const[]){&number}, 1, &text));
     if (text.size == cell->size && memcmp(text.data, cell->data, text.size) == 0) *out = number;
     return SDB_OK;
 }
@@ -48,7 +59,10 @@ static void search_imported_values(struct parse *p, struct expr *in)
 
 static void compare_undecided_as_text(struct parse *p, struct expr **at)
 {
-    *at = sdb__expr_plain_cast(p, *at, AFFINITY_TEXT);
+    static const struct function f = {.name = "as_cell", 1, 1, PURE, write_as_cell};
+
+    *at = sdb__expr_plain_cast(p, sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY)),
+                               AFFINITY_TEXT);
     sdb__expr_set_type(p, *at, strict_of(STRICT_TEXT));
 }
 

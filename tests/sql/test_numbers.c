@@ -3,11 +3,14 @@
  * test_numbers.c: values as text, as bytes that memcmp orders, and as records: over random ones
  * what one form says the others say, too.
  */
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "engine/base/clock.h"
+#include "engine/text/calendar.h"
+#include "engine/value/real_text.h"
 #include "engine/value/record.h"
 #include "tests/index/kv/kv_fixture.h"
 #include "tests/lib/suite.h"
@@ -137,22 +140,64 @@ START_TEST(a_real_number_is_read_as_the_library_reads_it)
 }
 END_TEST
 
-/* Any, those halfway between two of fifteen digits, and those next to a power of ten. */
-START_TEST(a_real_number_has_the_digits_that_the_library_gives_it)
+/* Any bits, powers of two, halves between short decimals, and neighbors of a power of ten. */
+static double some_real(uint64_t *random, int kind)
+{
+    const uint64_t bits = random_next(random) % (UINT64_C(0x7ff) << 52);
+    const double ten = pow(10, (double)random_below(random, 30) - 11);
+    double r;
+
+    memcpy(&r, &bits, sizeof r);
+    return kind == 0   ? r
+           : kind == 1 ? ldexp(1, (int)random_below(random, 2098) - 1074)
+           : kind == 2 ? (double)random_below(random, UINT64_C(1) << 51) / (2 << bits % 5)
+           : kind == 3 ? (double)random_below(random, 100000) * ten
+                       : ten * (1 + ((double)random_below(random, 19) - 9) * 0x1p-53);
+}
+
+static bool reads_as(uint64_t number, int power, double r, enum real_form form)
+{
+    char text[40];
+
+    (void)snprintf(text, sizeof text, "%llue%d", (unsigned long long)number, power);
+    return form == REAL_FLOAT ? strtof(text, NULL) == (float)r : strtod(text, NULL) == r;
+}
+
+START_TEST(every_text_of_a_real_reads_back_and_the_shortest_has_no_spare_digit)
 {
     uint64_t seed = sdb__random_seed(), random = seed;
-    char ours[NUMERAL_MOST + 1], theirs[40];
+    char ours[REAL_TEXT_MAX], theirs[40];
 
     printf("seed %llu\n", (unsigned long long)seed);
-    for (int i = 0; i < 300000; i++) {
-        double ten = pow(10, (double)random_below(&random, 30) - 11);
-        double r = i % 3 == 0   ? (double)random_next(&random) * 0x1p-64 * ten
-                   : i % 3 == 1 ? (double)random_below(&random, UINT64_C(1) << 51) / (2 << i % 5)
-                                : ten * (1 + ((double)random_below(&random, 19) - 9) * 0x1p-53);
+    for (int i = 0; i < 100000; i++) {
+        const double given = some_real(&random, i % 5);
+        const enum real_form form = i % 2 && given < FLT_MAX ? REAL_FLOAT : REAL_DOUBLE;
+        const double r = form == REAL_FLOAT ? (float)given : given;
+        const struct real_digits d = sdb__real_shortest(r, form);
 
-        ours[sdb__numeral_write(ours, r)] = '\0';
-        (void)snprintf(theirs, sizeof theirs, "%.14e", r);
-        if (strtod(ours, NULL) != strtod(theirs, NULL)) ck_abort_msg("%s, not %s", ours, theirs);
+        if (!reads_as(d.number, d.power, r, form) ||
+            (d.number > 9 && (reads_as(d.number / 10, d.power + 1, r, form) ||
+                              reads_as(d.number / 10 + 1, d.power + 1, r, form))))
+            ck_abort_msg("%a: %llue%d", r, (unsigned long long)d.number, d.power);
+        (void)sdb__numeral_write(ours, r);
+        if (strtod(ours, NULL) != r) ck_abort_msg("%a: %s", r, ours);
+        (void)sdb__real_write(ours, sdb__real_shortest(r, REAL_STORED), NOTATION_PRINTF);
+        for (int digits = 15; digits == 15 || strtod(theirs, NULL) != r; digits++)
+            (void)snprintf(theirs, sizeof theirs, "%.*g", digits, r);
+        if (strcmp(ours, theirs) != 0) ck_abort_msg("%s, not %s", ours, theirs);
+    }
+}
+END_TEST
+
+START_TEST(each_day_becomes_the_date_that_has_its_number)
+{
+    for (int64_t i = -800000; i < 800000; i++) {
+        const int64_t days = i % 2 ? i / 2 : i * 400009;
+        const struct calendar_date d = calendar_date_of(days);
+
+        if (days_of(d.year, d.month, d.day) != days || d.day < 1 || d.month < 1 || d.month > 12 ||
+            days >= days_of(d.year, d.month + 1, 1))
+            ck_abort_msg("%lld: %lld-%d-%d", (long long)days, (long long)d.year, d.month, d.day);
     }
 }
 END_TEST
@@ -170,7 +215,7 @@ START_TEST(numbers_are_read_and_written_as_others_do)
         {"1e20", "1.0e+20", NUMERAL_WHOLE}, {"-0.00001", "-1.0e-05", NUMERAL_WHOLE},
         {"0.0001", "0.0001", NUMERAL_WHOLE}, {"123456789012345678", "123456789012345678",
                                               NUMERAL_WHOLE},
-        {"9223372036854775808", "9.22337203685478e+18", NUMERAL_WHOLE},
+        {"9223372036854775808", "9.2233720368547758e+18", NUMERAL_WHOLE},
         {"-9223372036854775808", "-9223372036854775808", NUMERAL_WHOLE},
         {"1e400", "Inf", NUMERAL_WHOLE},    {"", "0", NUMERAL_NONE},
         {"100000000000000.0", "100000000000000.0", NUMERAL_WHOLE},
@@ -265,7 +310,8 @@ int main(void)
     tcase_add_loop_test(cases, bytes_are_ordered_as_values_are, 0, ORDERED_DECIMAL + 1);
     tcase_add_test(cases, a_part_that_is_turned_over_is_ordered_the_other_way);
     tcase_add_test(cases, a_real_number_is_read_as_the_library_reads_it);
-    tcase_add_test(cases, a_real_number_has_the_digits_that_the_library_gives_it);
+    tcase_add_test(cases, every_text_of_a_real_reads_back_and_the_shortest_has_no_spare_digit);
+    tcase_add_test(cases, each_day_becomes_the_date_that_has_its_number);
     tcase_add_test(cases, numbers_are_read_and_written_as_others_do);
     tcase_add_test(cases, a_record_gives_back_what_was_put);
     tcase_add_test(cases, a_damaged_record_is_noticed_or_harmless);

@@ -280,6 +280,11 @@ static const char *const removed_uses[][2] = {
     {"compatibility", "PRAGMA compatibility = '0.4.0'"},
     {"compatibility", "PRAGMA main.Compatibility('integer_division')"},
     {"compatibility", "SELECT * FROM pragma_compatibility"},
+    {"fp_digits", "PRAGMA fp_digits"},
+    {"fp_digits", "PRAGMA fp_digits = 15"},
+    {"write_order", "PRAGMA write_order"},
+    {"write_order", "PRAGMA write_order = standard"},
+    {"write_order", "PRAGMA dialect = standard; PRAGMA write_order = sqlite"},
     {"row_order", "PRAGMA row_order"},
     {"row_order", "PRAGMA temp.row_order = stable"},
     {"forget_deleted", "PRAGMA forget_deleted = OFF"},
@@ -300,6 +305,8 @@ START_TEST(a_removed_pragma_may_ask_for_the_only_behavior)
           "'forget_deleted', 'legacy_behaviors')", "0");
     DO("PRAGMA legacy_behaviors"); /* sdb import of 0.6.0 asks a server for those that it has */
     GIVES("CREATE TABLE pragma_row_order(a); SELECT count(*) FROM pragma_row_order", "0");
+    DO("PRAGMA fp_digits = 17; PRAGMA write_order = sqlite;"
+       "PRAGMA dialect = standard; PRAGMA write_order = standard");
 }
 END_TEST
 
@@ -358,34 +365,50 @@ START_TEST(reindex_expressions_repairs_an_expression_index)
 }
 END_TEST
 
-#define THIRD "0.33333333333333331"
+/* SQLite rounds the 18 digits 333333333333333315 once more. */
+#define THIRD "0.33333333333333332"
+#define SHORT_THIRD "0.3333333333333333"
 
-START_TEST(fp_digits_sets_how_reals_become_text)
+START_TEST(a_real_has_the_text_of_sqlite_in_its_dialect)
 {
-    GIVES("PRAGMA fp_digits; SELECT 1 / 3.0, 1e15", "15;0.333333333333333|1.0e+15");
-    GIVES("PRAGMA fp_digits = 17; PRAGMA fp_digits; SELECT 1 / 3.0, 1e15",
-          "17;" THIRD "|1000000000000000.0");
-    GIVES("SELECT 49.47, -1e23, 1e-5, 0.0, 9e999", "49.47|-1.0e+23|1.0e-05|0.0|Inf");
-    GIVES("SELECT CAST(x AS TEXT), x || '', length(x), concat(x, 1), group_concat(x), "
-          "x || '' BETWEEN '0.333333333333333300' AND '0.4' FROM (SELECT 1 / 3.0 AS x)",
-          THIRD "|" THIRD "|19|" THIRD "1|" THIRD "|1");
-    DO("CREATE TABLE t(a TEXT); INSERT INTO t VALUES (1 / 3.0)");
-    GIVES("SELECT a FROM t WHERE a = 1 / 3.0 AND a IN (1, 1 / 3.0)", THIRD);
-    GIVES("PRAGMA fp_digits = 4; SELECT 1234.56, 123456.0", "1235.0|1.235e+05");
-    BALKS("PRAGMA fp_digits = 3", "between 4 and 23");
-    BALKS("PRAGMA fp_digits = 24", "between 4 and 23");
+    GIVES("SELECT 1 / 3.0, 1e15, 1e17, 1700000000.123456, 0.1 + 0.2",
+          THIRD "|1000000000000000.0|1.0e+17|1700000000.123456|0.30000000000000004");
+    GIVES("SELECT 49.47, -1e23, 1e-5, -0.0, 9e999", "49.47|-1.0e+23|1.0e-05|0.0|Inf");
+    GIVES("SELECT CAST(x AS TEXT), x || '', length(x), concat(x, 1), group_concat(x), quote(x), "
+          "format('%s %!.17g', x, x), json_array(x) FROM (SELECT 1 / 3.0 AS x)",
+          THIRD "|" THIRD "|19|" THIRD "1|" THIRD "|" THIRD "|" THIRD " " THIRD "|[" THIRD "]");
+    DO("CREATE TABLE t(x, a TEXT, g TEXT AS (x)); CREATE INDEX i ON t(CAST(x AS TEXT));"
+       "INSERT INTO t VALUES (1 / 3.0, 1 / 3.0)");
+    GIVES("SELECT a, g FROM t WHERE a = 1 / 3.0 AND a IN (1, 1 / 3.0)", THIRD "|" THIRD);
+    GIVES("SELECT count(*) FROM t INDEXED BY i WHERE CAST(x AS TEXT) = '" THIRD "'", "1");
 }
 END_TEST
 
-START_TEST(fp_digits_does_not_change_stored_results)
+START_TEST(a_real_has_its_shortest_text_in_the_standard_dialect)
 {
-    DO("CREATE TABLE t(x, g TEXT AS (x), h AS (x || '')); CREATE INDEX i ON t(CAST(x AS TEXT));"
-       "CREATE INDEX p ON t(x) WHERE length(x) < 19; INSERT INTO t VALUES (1 / 3.0);"
-       "PRAGMA fp_digits = 17; INSERT INTO t VALUES (1 / 3.0)");
-    GIVES("SELECT DISTINCT g, h FROM t", "0.333333333333333|0.333333333333333");
-    GIVES("SELECT count(*) FROM t WHERE CAST(x AS TEXT) = '" THIRD "'", "2");
-    GIVES("SELECT count(*) FROM t WHERE x > 0 AND length(x) < 19", "0");
-    GIVES("PRAGMA integrity_check; PRAGMA fp_digits = 15; PRAGMA integrity_check", "ok;ok");
+    DO("CREATE TABLE u(x); INSERT INTO u VALUES (1 / 3.0); PRAGMA dialect = standard;"
+       "CREATE TABLE t(x DOUBLE, a TEXT); INSERT INTO t SELECT x, x FROM u");
+    GIVES("SELECT 1e15, 1e16, 1e-5, 5e-324, pow(2, -24)",
+          "1000000000000000.0|1e+16|1e-05|5e-324|5.960464477539063e-08");
+    GIVES("SELECT x, a, x::TEXT, x || '', format('{}', x), json_array(x) FROM t",
+          SHORT_THIRD "|" SHORT_THIRD "|" SHORT_THIRD "|" SHORT_THIRD "|" SHORT_THIRD
+          "|[" SHORT_THIRD "]");
+    GIVES("SELECT string_agg(x, '') FROM t", SHORT_THIRD);
+    GIVES("SELECT x, x::TEXT, x || '' FROM u", SHORT_THIRD "|" SHORT_THIRD "|" SHORT_THIRD);
+}
+END_TEST
+
+/* SQLite's text of this real is 9876543210987.6504. */
+START_TEST(a_real_beside_a_decimal_means_its_shortest_text)
+{
+    DO("CREATE TABLE r(x); INSERT INTO r VALUES (9876543210987.65);"
+       "CREATE TABLE t(a DECIMAL(20, 2) UNIQUE, b DECIMAL) STRICT;"
+       "INSERT INTO t SELECT x, x FROM r; INSERT INTO t VALUES (1e-1 + 2e-1, 1700000000123456e-6)");
+    GIVES("SELECT * FROM t ORDER BY rowid",
+          "9876543210987.65|9876543210987.65;0.30|1700000000.123456");
+    GIVES("SELECT count(*) FROM t, r WHERE a = x AND b <= x AND b IN (SELECT x FROM r)", "1");
+    GIVES("SELECT count(*) FROM t WHERE a = 987654321098765e-2", "1");
+    GIVES("SELECT x::DECIMAL FROM r", "9876543210987.65");
 }
 END_TEST
 
@@ -453,8 +476,9 @@ int main(void)
     tcase_add_test(cases, without_memory_they_fail);
     tcase_add_test(cases, a_noop_checkpoint_leaves_the_log);
     tcase_add_test(cases, reindex_expressions_repairs_an_expression_index);
-    tcase_add_test(cases, fp_digits_sets_how_reals_become_text);
-    tcase_add_test(cases, fp_digits_does_not_change_stored_results);
+    tcase_add_test(cases, a_real_has_the_text_of_sqlite_in_its_dialect);
+    tcase_add_test(cases, a_real_has_its_shortest_text_in_the_standard_dialect);
+    tcase_add_test(cases, a_real_beside_a_decimal_means_its_shortest_text);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

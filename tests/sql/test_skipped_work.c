@@ -181,7 +181,7 @@ START_TEST(a_replace_that_keeps_shared_keys_equals_a_delete_and_an_insert)
     char text[sizeof replace], expected[1000];
 
     DO(replaced_tables[_i / 2]);
-    DO(_i % 2 ? "PRAGMA write_order = sqlite" : "PRAGMA write_order = standard");
+    DO(_i % 2 ? "PRAGMA dialect = sqlite" : "PRAGMA dialect = standard");
     for (int round = 0; round < 20; round++) {
         memcpy(text, replace, sizeof text);
         for (char *at = text; (at = strchr(at, '#')) != NULL;) {

@@ -168,7 +168,7 @@ END_TEST
 
 static void choose_order(int is_sqlite)
 {
-    DO(is_sqlite ? "PRAGMA write_order = sqlite" : "PRAGMA write_order = standard");
+    DO(is_sqlite ? "PRAGMA dialect = sqlite" : "PRAGMA dialect = standard");
 }
 
 /* Changing row 1 adds 100 to row 3. */
@@ -413,7 +413,7 @@ START_TEST(sqlite_order_visits_rows_as_sqlite_does)
 {
     char format[300], text[400];
 
-    DO("PRAGMA write_order = sqlite; CREATE TABLE t(id INTEGER PRIMARY KEY, k, seen);"
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, k, seen);"
        "CREATE INDEX i ON t(k); INSERT INTO t VALUES (1, 8, 0), (2, 9, 0), (3, 7, 0)");
     (void)snprintf(format, sizeof format, "%s", row_orders[_i][0]);
     *strchr(format, '%') = 0;
@@ -470,7 +470,7 @@ START_TEST(sqlite_order_sees_a_changed_column_however_it_is_read)
 {
     char text[300];
 
-    DO("PRAGMA write_order = sqlite; CREATE TABLE t(id INTEGER PRIMARY KEY, n, g AS (n + 1));"
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, n, g AS (n + 1));"
        "CREATE VIEW v AS SELECT * FROM t; INSERT INTO t(n) VALUES (1), (1), (1)");
     (void)snprintf(text, sizeof text, "UPDATE t SET n = 1 + coalesce((%s), 0)", earlier_values[_i]);
     DO(text);
@@ -480,7 +480,7 @@ END_TEST
 
 START_TEST(sqlite_order_computes_a_row_after_inserting_the_one_before)
 {
-    DO("PRAGMA write_order = sqlite; CREATE TABLE t(id INTEGER PRIMARY KEY, d);"
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, d);"
        "INSERT INTO t(d) VALUES (0);"
        "INSERT INTO t(d) VALUES (last_insert_rowid()), (last_insert_rowid());"
        "INSERT INTO t(d) SELECT last_insert_rowid() FROM json_each('[1,2]');"
@@ -494,7 +494,7 @@ END_TEST
 
 START_TEST(sqlite_order_checks_types_first_for_generated_columns)
 {
-    DO("PRAGMA write_order = sqlite; CREATE TABLE t(a INT NOT NULL, b INT) STRICT;"
+    DO("CREATE TABLE t(a INT NOT NULL, b INT) STRICT;"
        "INSERT OR IGNORE INTO t VALUES (NULL, 'x'); ALTER TABLE t ADD g INT AS (a)");
     BALKS("INSERT OR IGNORE INTO t VALUES (NULL, 'x')", "cannot store TEXT");
 }
@@ -503,8 +503,7 @@ END_TEST
 /* The unique key is the narrowest, but SQLite scans the index on k. */
 START_TEST(sqlite_order_does_not_scan_a_unique_constraint_for_the_primary_key)
 {
-    DO("PRAGMA write_order = sqlite;"
-       "CREATE TABLE t(id INT PRIMARY KEY, k TEXT, u INT UNIQUE, pad TEXT) WITHOUT ROWID;"
+    DO("CREATE TABLE t(id INT PRIMARY KEY, k TEXT, u INT UNIQUE, pad TEXT) WITHOUT ROWID;"
        "CREATE INDEX i ON t(k); INSERT INTO t(id, k) VALUES (1, 'b'), (2, 'a');"
        "UPDATE OR IGNORE t SET u = 7 WHERE id <> 9");
     GIVES("SELECT id FROM t WHERE u = 7", "2");
@@ -519,8 +518,7 @@ START_TEST(sqlite_order_scans_an_index_for_not_null_only_if_that_is_a_bound)
 
     (void)snprintf(create, sizeof create, "CREATE TABLE t(%s, u INT UNIQUE)", columns[_i]);
     DO(create);
-    DO("PRAGMA write_order = sqlite;"
-       "CREATE INDEX i ON t(k COLLATE BINARY); INSERT INTO t(k) VALUES ('b'), ('a');"
+    DO("CREATE INDEX i ON t(k COLLATE BINARY); INSERT INTO t(k) VALUES ('b'), ('a');"
        "UPDATE OR IGNORE t SET u = 7 WHERE k IS NOT NULL");
     GIVES("SELECT k FROM t WHERE u = 7", _i == 2 ? "a" : "b");
 }
@@ -540,20 +538,36 @@ START_TEST(write_order_decides_which_key_is_named)
 }
 END_TEST
 
-START_TEST(prepared_and_cached_statements_follow_write_order)
+#define ADD_PREVIOUS "UPDATE t SET n = n + coalesce((SELECT n FROM t e WHERE e.id = t.id - 1), 0)"
+
+START_TEST(a_statement_and_a_trigger_have_the_order_of_their_own_dialect)
+{
+    const char *const sums[] = {"1;2;2", "1;2;3"};
+    const int is_sqlite = _i % 2, fires_in_sqlite = _i / 2;
+
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, n INT); CREATE TABLE go(a INT);"
+       "INSERT INTO t VALUES (1, 1), (2, 1), (3, 1)");
+    choose_order(is_sqlite);
+    DO("CREATE TRIGGER r AFTER INSERT ON go BEGIN " ADD_PREVIOUS "; END");
+    choose_order(fires_in_sqlite);
+    GIVES("INSERT INTO go VALUES (1); SELECT n FROM t ORDER BY id", sums[is_sqlite]);
+    DO("UPDATE t SET n = 1");
+    DO(is_sqlite ? "/* sdb:sqlite */ " ADD_PREVIOUS : "/* sdb:standard */ " ADD_PREVIOUS);
+    GIVES("SELECT n FROM t ORDER BY id", sums[is_sqlite]);
+}
+END_TEST
+
+START_TEST(prepared_and_cached_statements_follow_the_dialect)
 {
     static const char insert[] = "INSERT INTO t VALUES (1, 1)";
     sdb_stmt *stmt;
 
-    GIVES("PRAGMA write_order", "standard");
-    BALKS("PRAGMA write_order = random", "must be standard or sqlite");
     DO("CREATE TABLE t(a UNIQUE, b UNIQUE); INSERT INTO t VALUES (1, 1)");
     OK(sdb_stmt_prepare(sql, insert, SDB_SQL_WHOLE, &stmt, NULL));
     for (int round = 0; round < 4; round++) {
         const char *named = round % 2 ? "t.b" : "t.a";
 
         choose_order(round % 2);
-        GIVES("PRAGMA write_order", round % 2 ? "sqlite" : "standard");
         for (int i = 0; i < 3; i++) BALKS(insert, named);
         ck_assert_int_eq(sdb_stmt_step(stmt), SDB_CONSTRAINT);
         ck_assert_ptr_nonnull(strstr(sdb_errmsg(), named));
@@ -612,7 +626,8 @@ int main(void)
     tcase_add_test(cases, sqlite_order_does_not_scan_a_unique_constraint_for_the_primary_key);
     tcase_add_loop_test(cases, sqlite_order_scans_an_index_for_not_null_only_if_that_is_a_bound, 0,
                         3);
-    tcase_add_test(cases, prepared_and_cached_statements_follow_write_order);
+    tcase_add_loop_test(cases, a_statement_and_a_trigger_have_the_order_of_their_own_dialect, 0, 4);
+    tcase_add_test(cases, prepared_and_cached_statements_follow_the_dialect);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -13,6 +13,7 @@
 #include "engine/text/json_scan.h"
 #include "engine/text/percent.h"
 #include "engine/text/utf8.h"
+#include "engine/value/real_text.h"
 
 /* Counts bytes that were written into reserved room. */
 static void advance(struct bytebuf *out, size_t size)
@@ -67,16 +68,12 @@ bool encode_from_base64(struct bytebuf *out, const char *text, size_t size)
 
 void encode_real(struct bytebuf *out, double real)
 {
-    char text[40];
+    char text[REAL_TEXT_MAX];
 
-    if (isinf(real)) {
-        bytebuf_add_text(out, real < 0 ? "-9.0e+999" : "9.0e+999");
-        return;
-    }
-    (void)snprintf(text, sizeof text, "%.15g", real);
-    if (strtod(text, NULL) != real) (void)snprintf(text, sizeof text, "%.17g", real);
-    bytebuf_add_text(out, text);
-    if (!strpbrk(text, ".e")) bytebuf_add_text(out, ".0");
+    if (isfinite(real))
+        bytebuf_add(out, text, real_write_shortest(text, real, NOTATION_JSON));
+    else
+        bytebuf_add_text(out, isnan(real) ? "nan" : real < 0 ? "-9.0e+999" : "9.0e+999");
 }
 
 /* How many bytes of p[0…size) need no escape in a JSON string. */

@@ -11,6 +11,7 @@
  */
 #include "tools/output/sheet.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -91,6 +92,20 @@ sdb_slice sheet_cell(struct sheet *sheet, unsigned column)
     return stmt_display_text(sheet->stmt, column);
 }
 
+/* In the statement's dialect, except where that text would not read back: infinity and -0.0. */
+static void add_real(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
+{
+    const double real = sdb_stmt_real(stmt, column);
+    const sdb_slice text = sdb_stmt_text(stmt, column);
+
+    if (isinf(real) || real == 0)
+        encode_real(to, real);
+    else if (text.data)
+        bytebuf_add(to, text.data, text.size);
+    else
+        to->failed = true;
+}
+
 /* Adds a value as SQL writes it. */
 static void add_literal(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
 {
@@ -98,7 +113,7 @@ static void add_literal(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
     sdb_slice text = type == SDB_NULL ? (sdb_slice){"NULL", 4} : sdb_stmt_text(stmt, column);
 
     if (type == SDB_REAL) {
-        encode_real(to, sdb_stmt_real(stmt, column));
+        add_real(to, stmt, column);
     } else if (type == SDB_TEXT && text.size && memchr(text.data, '\0', text.size)) {
         bytebuf_add_text(to, "CAST("); /* for no text of SQL has a zero byte */
         sheet_add_blob(to, text, NULL);
@@ -197,7 +212,7 @@ void sheet_add_json_member(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
     encode_json(to, name, strlen(name));
     bytebuf_add_byte(to, ':');
     if (type == SDB_REAL)
-        encode_real(to, sdb_stmt_real(stmt, column));
+        add_real(to, stmt, column);
     else if (type == SDB_NULL)
         bytebuf_add_text(to, "null");
     else if (form == FORM_BOOLEAN)

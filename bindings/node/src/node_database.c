@@ -40,7 +40,6 @@ static sdb_status open_database(struct session *s, struct wire_reader *in)
     session_attach(s);
     (void)sqlite3_busy_timeout(s->db, timeout_ms);
     bridge_set_file_access(s->db, file_access);
-    (void)sdb_sql_feature(s->sql, SDB_FEATURE_STANDARD_ORDER, 1);
     /* The remaining settings are better-sqlite3's defaults. */
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_QUOTED_STRINGS, 0);
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_SCHEMA_WRITES, 0);

@@ -116,7 +116,6 @@ static PyObject *connection_open(Connection *self, PyObject *args)
         self->creator = checks_thread ? PyThread_get_thread_ident() : 0;
         (void)sqlite3_busy_timeout(db, timeout_ms);
         bridge_set_file_access(db, file_access);
-        (void)sdb_sql_feature(bridge_sql(db), SDB_FEATURE_STANDARD_ORDER, 1);
     } else {
         raise_error(sqlite3_extended_errcode(db), sqlite3_errmsg(db));
         WITHOUT_GIL((void)sqlite3_close_v2(db));

@@ -5,11 +5,11 @@
 #include <math.h>
 
 #include "engine/base/ascii.h"
-#include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
 #include "engine/text/hex.h"
 #include "engine/text/json.h"
+#include "engine/value/real_text.h"
 
 static sdb_status status_of(const struct json_writer *w)
 {
@@ -62,20 +62,16 @@ static sdb_status add_integer(struct json_writer *w, int64_t n)
     return status_of(w);
 }
 
-/*
- * Uses the fewest of 15, 16 or 17 digits that read back as the same number. Unlike sdb__write_real,
- * it spells numbers as SQL does: 1.0e+20.
- */
+/* Unlike sdb__write_real, it spells numbers as SQL does: 1.0e+20. */
 static sdb_status add_real(struct json_writer *w, double r)
 {
-    char text[NUMERAL_MOST + 1];
+    const struct real_notation notation = {-4, 14, .keeps_whole_part = true, .has_point = true,
+                                           .has_point_before_e = true};
+    char text[REAL_TEXT_MAX];
 
     if (isinf(r)) return add_word(w, r < 0 ? "-9e999" : "9e999");
-    text[sdb__numeral_write(text, r)] = '\0';
-    for (int digits = 16; digits <= 17 && c_strtod(text, NULL) != r; digits++)
-        (void)c_snprintf(text, sizeof text, "%.*g", digits, r);
-    TRY(add_word(w, text));
-    return strpbrk(text, ".e") ? SDB_OK : add_word(w, ".0");
+    (void)real_write_shortest(text, r == 0 ? 0 : r, notation);
+    return add_word(w, text);
 }
 
 sdb_status sdb__parquet_json_value(struct json_writer *w, const struct parquet_type *type,

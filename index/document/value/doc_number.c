@@ -3,8 +3,11 @@
 #include "index/document/value/doc_number.h"
 
 #include <math.h>
+#include <stdio.h>
 
 #include "engine/base/c_locale.h"
+#include "engine/value/digits.h"
+#include "engine/value/real_text.h"
 
 enum { DOUBLE_DIGITS = 15 }; /* that a double keeps when it meets a decimal */
 
@@ -145,43 +148,21 @@ doc_ref sdb__number_round(struct doc_number *to, doc_ref v, int places, enum doc
     return number_of_double(to, sdb__doc_double(sdb__dec_encode(&rounded, d)));
 }
 
-/* Writes magnitude / 10^places. */
-static size_t fixed_text(uint64_t magnitude, unsigned places, bool is_negative, char *to)
+static size_t double_text(double x, char to[DOC_NUMBER_TEXT])
 {
-    char digits[DOC_NUMBER_TEXT], *const end = digits + sizeof digits, *at = end;
+    if (isfinite(x)) return real_write_shortest(to, x, NOTATION_PRINTF);
+    return (size_t)snprintf(to, DOC_NUMBER_TEXT, isnan(x) ? "NaN"
+                                                 : x < 0  ? "-Infinity" : "Infinity");
+}
 
-    for (unsigned count = 0; magnitude || count <= places; magnitude /= 10) {
-        *--at = (char)('0' + magnitude % 10);
-        if (++count == places) *--at = '.';
-    }
-    if (is_negative) *--at = '-';
+static size_t integer_text(int64_t n, char to[DOC_NUMBER_TEXT])
+{
+    char digits[ASCII_INTEGER_MAX], *const end = digits + sizeof digits;
+    const char *at = ascii_format_integer(n, end);
+
     memcpy(to, at, (size_t)(end - at));
     to[end - at] = '\0';
     return (size_t)(end - at);
-}
-
-static size_t double_text(double x, char to[DOC_NUMBER_TEXT])
-{
-    const double magnitude = fabs(x);
-    double scale = 1;
-    int size = 0;
-
-    if (!isfinite(x))
-        return (size_t)snprintf(to, DOC_NUMBER_TEXT, isnan(x) ? "NaN"
-                                                     : x < 0  ? "-Infinity" : "Infinity");
-    /* Both operands of the division are exact, so it gives what a parser would. */
-    for (unsigned places = 0; (magnitude >= 1e-4 || x == 0) && magnitude * scale < 1e15; places++) {
-        const int64_t digits = (int64_t)(magnitude * scale + 0.5);
-
-        if ((double)digits / scale == magnitude)
-            return fixed_text((uint64_t)digits, places, signbit(x), to);
-        scale *= 10;
-    }
-    for (int digits = DOUBLE_DIGITS; digits <= 17; digits++) {
-        size = c_snprintf(to, DOC_NUMBER_TEXT, "%.*g", digits, x);
-        if (c_strtod(to, NULL) == x) break;
-    }
-    return (size_t)size;
 }
 
 size_t sdb__number_text(doc_ref v, char to[DOC_NUMBER_TEXT])
@@ -196,5 +177,5 @@ size_t sdb__number_text(doc_ref v, char to[DOC_NUMBER_TEXT])
         to[1] = '\0';
         return 1;
     }
-    return fixed_text(n < 0 ? 0 - (uint64_t)n : (uint64_t)n, 0, n < 0, to);
+    return integer_text(n, to);
 }

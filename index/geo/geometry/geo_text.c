@@ -7,6 +7,7 @@
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/text/hex.h"
+#include "engine/value/real_text.h"
 
 enum { QUOTE_MAX = 16, NUMBER_MAX = 48, EXACT_POWER_MAX = 22 };
 
@@ -148,67 +149,17 @@ sdb_status sdb__geo_from_value(const sdb_allocator *a, const struct value *value
 
 /* ---- writing ------------------------------------------------------------------------------ */
 
-/* Formats digits / 10^places without an exponent. */
-static size_t format_fixed(char *to, uint64_t digits, int places)
-{
-    char reversed[NUMBER_MAX];
-    size_t size = 0;
-    int count = 0;
-
-    for (; places > 0 && digits % 10 == 0; places--) digits /= 10;
-    for (; digits || count <= places; digits /= 10) reversed[count++] = (char)('0' + digits % 10);
-    while (count--) {
-        to[size++] = reversed[count];
-        if (count && count == places) to[size++] = '.';
-    }
-    return size;
-}
-
-/* Formats a value > 0 with the fewest digits that the C library reads back unchanged. */
-static size_t format_long(char to[NUMBER_MAX], double value, bool fixed)
-{
-    uint64_t digits = 0;
-    const char *at = to;
-    int precision = fixed ? 15 : 0, exponent;
-
-    for (;; precision++) {
-        (void)c_snprintf(to, NUMBER_MAX, "%.*e", precision, value);
-        if (precision == 16 || c_strtod(to, NULL) == value) break;
-    }
-    if (!fixed) return strlen(to);
-    for (; *at != 'e'; at++)
-        if (*at != '.') digits = digits * 10 + (uint64_t)(*at - '0');
-    exponent = (int)strtol(at + 1, NULL, 10);
-    return format_fixed(to, digits, precision - exponent);
-}
-
-/*
- * An integer below 2^53 and a power of ten up to 10^22 are exact doubles, so their quotient is
- * what a reader makes of those digits. That settles values of up to 15 digits without snprintf().
- */
-static size_t format_number(char to[NUMBER_MAX], double value)
-{
-    double scale = 1, digits;
-    int places = 0;
-
-    if (value == 0) return format_fixed(to, 0, 0);
-    if (value < 1e-8 || value >= 1e15) return format_long(to, value, false);
-    for (; places < EXACT_POWER_MAX && value * scale < 1e14; places++) scale *= 10;
-    digits = nearbyint(value * scale);
-    if (digits / scale == value) return format_fixed(to, (uint64_t)digits, places);
-    return format_long(to, value, true);
-}
-
 static void write_number(struct geo_writer *w, double value, int decimals)
 {
+    const struct real_notation notation = {.plain_min = -8, .plain_max = 14};
     char text[NUMBER_MAX];
 
     if (decimals >= 0 && decimals <= EXACT_POWER_MAX && fabs(value) < 1e15) {
         (void)c_snprintf(text, sizeof text, "%.*f", decimals, value);
         value = c_strtod(text, NULL) + 0.0; /* -0.001 rounds to 0, not to -0 */
     }
-    if (signbit(value)) geo_write_text(w, "-");
-    sdb__geo_write(w, text, format_number(text, fabs(value)));
+    sdb__geo_write(w, text, isfinite(value) ? real_write_shortest(text, value, notation)
+                                            : sdb__real_write_standard(text, value));
 }
 
 void sdb__geo_write_vertex(struct geo_writer *w, const struct geo_path *path, uint32_t vertex,

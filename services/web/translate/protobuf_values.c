@@ -8,6 +8,7 @@
 #include "engine/base/c_locale.h"
 #include "engine/text/base64.h"
 #include "engine/text/timestamp.h"
+#include "engine/value/real_text.h"
 #include "services/web/translate/protobuf.h"
 
 #define MIN_TIMESTAMP INT64_C(-62135596800) /* the years 1 to 9999 */
@@ -113,18 +114,13 @@ static void write_real(enum pb_kind kind, uint64_t value, struct text_writer *ou
     const union { uint64_t bits; double real; } wide = {value};
     const union { uint32_t bits; float real; } narrow = {(uint32_t)value};
     double real = kind == PB_FLOAT ? (double)narrow.real : wide.real;
-    char text[32];
 
     if (!isfinite(real)) {
         write_cstring(out, isnan(real) ? "NaN" : real < 0 ? "-Infinity" : "Infinity");
         return;
     }
     /* A float is written as 0.1, and not with the digits of the nearest double. */
-    for (int digits = 6; kind == PB_FLOAT && digits <= 9; digits++) {
-        (void)c_snprintf(text, sizeof text, "%.*g", digits, (double)narrow.real);
-        real = c_strtod(text, NULL);
-        if ((float)real == narrow.real) break;
-    }
+    if (kind == PB_FLOAT) real = sdb__real_of_digits(sdb__real_shortest(real, REAL_FLOAT));
     sdb__write_real(out, real);
 }
 

@@ -7,6 +7,7 @@
 
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/value/real_text.h"
 #include "index/graph/store/graph_temporal.h"
 #include "engine/text/json.h"
 
@@ -41,12 +42,7 @@ static void write_float(struct sql_text *out, double real)
         sdb__text_add(out, isnan(real) ? not_a_number : real < 0 ? "-9e999" : "9e999");
         return;
     }
-    for (int digits = 15; digits <= 17; digits++) {
-        (void)c_snprintf(text, sizeof text, "%.*g", digits, real);
-        if (c_strtod(text, NULL) == real) break;
-    }
-    sdb__text_add(out, text);
-    if (!strpbrk(text, ".e")) sdb__text_add(out, ".0");
+    sdb__text_add_bytes(out, text, real_write_shortest(text, real, NOTATION_JSON));
 }
 
 void sdb__graph_json_value(struct sql_text *out, const sdb_graph_value *value)

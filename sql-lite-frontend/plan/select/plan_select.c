@@ -128,7 +128,7 @@ static struct op *plan_sort(struct planner *planner, struct select *core, struct
 static struct op *plan_projection(struct planner *planner, const struct select *core,
                                   struct op *rows, struct code **codes, unsigned count)
 {
-    if (planner->changers && session_has_sqlite_order(planner->run->sql) &&
+    if (planner->changers && planner->has_sqlite_order &&
         sdb__select_reads_last_rowid(&(struct select){.result = core->result}))
         return sdb__op_project_singly(planner, rows, codes, count);
     return sdb__op_project(planner, rows, codes, count);

@@ -100,7 +100,7 @@ static sdb_status compile_subquery(struct planner *planner, const struct expr *x
     q->plan = sdb__plan_select(planner, select, &q->cells, planner->next_source++);
     sdb__group_end(planner, group);
     if (!q->plan) return planner->p->status;
-    if (planner->live && session_has_sqlite_order(planner->run->sql) &&
+    if (planner->live && planner->has_sqlite_order &&
         reads_only_trigger_row(planner, &q->cells))
         q->live = false; /* SQLite runs it once, like an uncorrelated one */
     group->text = titles[q->kind == EXPR_IN][q->cells.first != NULL];

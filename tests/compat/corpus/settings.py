@@ -32,9 +32,6 @@ trusted_schema: OFF ; CREATE VIEW v AS SELECT name FROM pragma_table_info('t') ;
 writable_schema: ON ; UPDATE sqlite_master SET sql = sql WHERE 0
 user_version: 7 ; SELECT * FROM pragma_user_version
 application_id: 7 ; SELECT * FROM pragma_application_id
-write_order: ? ; UPDATE t SET n = n + coalesce((SELECT n FROM t AS e WHERE e.id = t.id - 1), 0) ;
-    SELECT id, n FROM t
-fp_digits: 17 ; SELECT CAST(0.1 + 0.2 AS TEXT), 1.0 / 3 || ''
 inline_values: 1 ; UPDATE t SET s = printf('%9000d', id) ; SELECT sum(length(s)) FROM t
 """)
 # These change no result of a statement, so only their values are compared.

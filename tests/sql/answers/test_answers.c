@@ -352,10 +352,10 @@ START_TEST(only_a_parquet_file_that_sdb_wrote_has_its_recorded_types)
 }
 END_TEST
 
-START_TEST(json_keeps_the_digits_that_were_asked_for)
+START_TEST(json_keeps_the_digits_of_a_real)
 {
-    GIVES("SELECT json_array(0.1 + 0.2)", "[0.3]");
-    GIVES("PRAGMA fp_digits = 17; SELECT json_set('{}', '$.a', 0.1 + 0.2, '$.b', 0.5) ",
+    GIVES("SELECT json_array(0.1 + 0.2)", "[0.30000000000000004]");
+    GIVES("SELECT json_set('{}', '$.a', 0.1 + 0.2, '$.b', 0.5) ",
           "{\"a\":0.30000000000000004,\"b\":0.5}");
     GIVES("SELECT json_group_array(DISTINCT column1) FROM (VALUES (1), (1.0), (0.5), ('0.5'))",
           "[1,0.5,\"0.5\"]");
@@ -596,7 +596,7 @@ int main(void)
     tcase_add_test(cases, a_cte_keeps_the_large_values_of_all_its_readers);
     tcase_add_test(cases, the_right_side_of_a_semi_join_runs_once);
     tcase_add_test(cases, only_a_parquet_file_that_sdb_wrote_has_its_recorded_types);
-    tcase_add_test(cases, json_keeps_the_digits_that_were_asked_for);
+    tcase_add_test(cases, json_keeps_the_digits_of_a_real);
     tcase_add_test(cases, json_each_compares_as_in_sqlite);
     tcase_add_test(cases, a_programs_own_max_sees_every_row);
     tcase_add_test(cases, a_dropped_table_leaves_no_sequence);

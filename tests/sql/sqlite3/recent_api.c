@@ -344,7 +344,7 @@ static int show_routines(sqlite3 *db, char **error, const routine *routines)
 static void show_fp_digits(void)
 {
     enum { DBCONFIG_FP_DIGITS = 1023 };
-    static const int requests[] = {17, 3, 4, 24, 15, 0};
+    static const int requests[] = {0, 17, 3, 24};
     sqlite3 *db = open_with("");
 
     for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {

@@ -219,19 +219,6 @@ def _add_column_code(d: Difference) -> bool:
             and int(d.sdb.get("code", ["0"])[0]) % 256 == 19)
 
 
-@rule("standard order")
-def _standard_order(d: Difference) -> bool:
-    """With write_order = standard, rows and constraints are taken in another order. That shows in
-    RETURNING and hooks, and in which of two errors a statement meets and how far it gets first."""
-    if not d.has_standard_order:
-        return False
-    if d.aspect in ("result", "hooks") and d.is_reordered:
-        return True
-    if d.aspect == "last_insert_rowid":  # a target that fits two keys spares both from REPLACE
-        return d.both_failed and d.matches("INSERT OR REPLACE.*ON CONFLICT")
-    return d.both_failed and d.aspect in ("code", "message", "hooks", "total_changes")
-
-
 @rule("order of output from an index scan")
 def _output_order(d: Difference) -> bool:
     """Hooks and RETURNING follow the undefined order in which rows are visited. Accepted if SQLite
@@ -286,8 +273,6 @@ NOT_GENERATED = {
     "ANALYZE and REINDEX with two connections":
         "Whether they write, and so make another snapshot stale, depends on the storage format.",
     "BEGIN IMMEDIATE inside a transaction": "It fails in both, but SQLite keeps the write lock.",
-    "`excluded.column` compared with a value, in the standard order":
-        "Only in SQLite's order does it lose its collation, and a rowid its affinity.",
     "temporary triggers with foreign keys and two connections":
         "sdb plans foreign key actions when they run, so it first locks every file they may reach.",
     "several temporary triggers on a table of another database":

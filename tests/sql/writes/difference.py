@@ -7,7 +7,6 @@ from functools import cached_property
 
 import template
 from drivers import Driver, Observation, parse
-from programs import STANDARD_ORDER
 
 
 @dataclass
@@ -49,10 +48,6 @@ class Difference:
         wanted, got = (sorted(re.sub(r"(?<=\d)r\b", "", line) for line in lines)
                        for lines in (self.wanted, self.got))
         return wanted == got and not self.is_reordered
-
-    @property
-    def has_standard_order(self) -> bool:
-        return STANDARD_ORDER in self.program
 
     @property
     def has_old_sqlite(self) -> bool:

@@ -110,8 +110,7 @@ class Dml:
             return f" ON CONFLICT {self.pick(targets or [''])} DO NOTHING"
         terms = self.assignments(table, self.model.writable(table),
                                  lambda c: [f"excluded.{c.name}"] * 3)
-        row = table if "standard-order" in self.features else "excluded"
-        condition = self.condition(self.model.columns(table), row + ".")
+        condition = self.condition(self.model.columns(table), "excluded.")
         return (f" ON CONFLICT {self.pick(targets)} DO UPDATE SET {terms}"
                 + self.maybe(0.25, f" WHERE {condition}"))
 

@@ -9,12 +9,11 @@ from ddl import Ddl
 from unfinished import Episodes
 from virtual_tables import VirtualTables
 
-STANDARD_ORDER = "PRAGMA write_order = standard"
 # The share of programs that have each feature.
 FEATURES = {
     "alter": 0.7, "attach": 0.25, "bind": 0.5, "file": 0.25, "foreign-keys": 0.9,
     "generated": 0.5, "hooks": 0.3, "large": 0.04, "lsm": 0.25, "read-seldom": 0.2,
-    "recursive-triggers": 0.1, "sessions": 0.15, "standard-order": 0.2, "temp": 0.25,
+    "recursive-triggers": 0.1, "sessions": 0.15, "temp": 0.25,
     "triggers": 0.8, "two-connections": 0.15, "views": 0.7, "virtual": 0.25, "large-values": 0.06,
     "unfinished": 0.8,  # of those with two connections
 }
@@ -34,7 +33,7 @@ def choose_features(seed: int, required: set[str], excluded: set[str]) -> set[st
         features -= {"alter", "generated", "read-seldom"}
     if "hooks" in features:  # the rule for empty commits compares with the last state
         features -= {"two-connections"}
-    if features & {"sessions", "standard-order"}:
+    if "sessions" in features:
         features |= {"order-free"}
     if "order-free" in features:  # a view's triggers write to rows that it has yet to visit
         features -= {"views"}
@@ -67,7 +66,6 @@ class Program(Ddl):
             "attach": ".attach " + ("aux.db" if self.has_file else ":memory:"),
             "foreign-keys": "PRAGMA foreign_keys = ON",
             "recursive-triggers": "PRAGMA recursive_triggers = ON",
-            "standard-order": STANDARD_ORDER,  # SQLite ignores an unknown pragma
             "hooks": ".hooks",
         }
         self.emit(*[step for feature, step in steps.items() if feature in self.features])

@@ -4,10 +4,12 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <math.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "engine/text/utf8.h"
+#include "engine/value/real_text.h"
 #include "sql-lite-frontend/api/front_end.h"
 #include "tools/common/encode.h"
 #include "tools/common/regexp_function.h"
@@ -15,7 +17,7 @@
 #include "tools/commands/server/remote.h"
 #include "tools/commands/server/remote_statement.h"
 
-enum { MAX_COLUMNS = 32, NUMBER_BYTES = 32 };
+enum { MAX_COLUMNS = 32, NUMBER_BYTES = REAL_TEXT_MAX };
 
 /* Either `stmt` or `client` is set. */
 struct result {
@@ -84,7 +86,9 @@ static void read_cell(struct result *result, unsigned i, bool is_json)
     char *text = result->numbers[i];
 
     if (value.type == SDB_INTEGER) (void)snprintf(text, NUMBER_BYTES, "%" PRId64, value.integer);
-    else if (value.type == SDB_REAL) (void)snprintf(text, NUMBER_BYTES, "%.15g", value.real);
+    else if (value.type == SDB_REAL && isfinite(value.real))
+        (void)real_write_shortest(text, value.real, NOTATION_PRINTF);
+    else if (value.type == SDB_REAL) (void)sdb__real_write_standard(text, value.real);
     else (void)snprintf(text, NUMBER_BYTES, "%s", is_json ? "null" : "");
     if (is_json || value.type != SDB_NULL) result->columns[i].number = !is_bytes;
     result->cells[i] = is_bytes ? value.bytes : (sdb_slice){text, strlen(text)};

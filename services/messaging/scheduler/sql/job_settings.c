@@ -9,15 +9,16 @@
 #include "engine/text/text_writer.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/resolve/real_digits.h"
 
 #define FUNCTION "function="
 #define COLLATION "collation="
 #define MODULE "module="
 #define KEYS_ON "foreign_keys"
 #define KEYS_OFF "no_foreign_keys"
+/* These are only read, in records of release 0.6.0. The dialect now decides the last two. */
+#define COMPATIBILITY "compatibility="
 #define DIGITS "fp_digits="
-#define COMPATIBILITY "compatibility=" /* only read, in records of release 0.6.0 */
+#define WRITE_ORDER "sqlite_write_order"
 
 enum { NAME_BYTES = 256 };
 
@@ -41,8 +42,7 @@ static const struct job_feature {
     {"no_views", SDB_FEATURE_VIEWS},
     {"no_trusted_schema", SDB_FEATURE_TRUSTED_SCHEMA},
     {"no_foreign_key_actions", SDB_FEATURE_FOREIGN_KEY_ACTIONS},
-    {"no_quoted_strings", SDB_FEATURE_QUOTED_STRINGS},
-    {"sqlite_write_order", SDB_FEATURE_STANDARD_ORDER}};
+    {"no_quoted_strings", SDB_FEATURE_QUOTED_STRINGS}};
 
 enum {
     JOB_SWITCHES = sizeof job_switches / sizeof *job_switches,
@@ -92,8 +92,6 @@ static void write_job_settings(struct text_writer *out, const struct job_setting
     for (size_t i = 0; i < JOB_FEATURES; i++)
         if (settings->pragmas.disabled & 1u << job_features[i].feature)
             sdb__write_format(out, " %s", job_features[i].word);
-    if (settings->pragmas.real_digits)
-        sdb__write_format(out, " " DIGITS "%d", settings->pragmas.real_digits);
 }
 
 static sdb_status finish_job_settings(struct text_writer *out, const char **out_text)
@@ -151,19 +149,6 @@ sdb_status sdb__job_settings_describe(const sdb_sql *sql, struct arena *arena,
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
-static bool read_digits(sdb_slice word, struct job_settings *settings)
-{
-    for (int digits = REAL_DIGITS_MIN; digits <= REAL_DIGITS_MAX; digits++) {
-        char expected[sizeof DIGITS + 12];
-
-        (void)snprintf(expected, sizeof expected, DIGITS "%d", digits);
-        if (!is_setting_word(word, expected)) continue;
-        settings->pragmas.real_digits = digits == REAL_DIGITS_DEFAULT ? 0 : (uint8_t)digits;
-        return true;
-    }
-    return false;
-}
-
 static bool read_setting_word(sdb_slice word, struct job_settings *settings)
 {
     char value[NAME_BYTES];
@@ -192,7 +177,9 @@ static bool read_setting_word(sdb_slice word, struct job_settings *settings)
     }
     return read_setting_value(word, FUNCTION, value, NAME_BYTES) ||
            read_setting_value(word, COLLATION, value, NAME_BYTES) ||
-           read_setting_value(word, MODULE, value, NAME_BYTES) || read_digits(word, settings);
+           read_setting_value(word, MODULE, value, NAME_BYTES) ||
+           read_setting_value(word, DIGITS, value, sizeof "23") ||
+           is_setting_word(word, WRITE_ORDER);
 }
 
 sdb_status sdb__job_settings_read(const char *text, struct job_settings *settings)

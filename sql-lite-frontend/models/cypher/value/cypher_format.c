@@ -8,7 +8,7 @@
 #include <math.h>
 
 #include "engine/base/ascii.h"
-#include "engine/base/c_locale.h"
+#include "engine/value/real_text.h"
 #include "sql-lite-frontend/models/cypher/value/cypher_value.h"
 
 struct printer {
@@ -19,22 +19,13 @@ struct printer {
 
 size_t sdb__cy_format_float(char to[NUMERAL_MOST], double r)
 {
-    char digits[NUMERAL_MOST], *exponent;
-    const char *point;
+    const struct real_notation notation = {-4, 14, .keeps_whole_part = true, .has_point = true,
+                                           .has_point_before_e = true, .has_bare_exponent = true};
 
     if (!isfinite(r))
         return (size_t)snprintf(to, NUMERAL_MOST, "%s",
                                 isnan(r) ? "NaN" : r > 0 ? "Infinity" : "-Infinity");
-    for (int precision = 15; precision <= 17; precision++) {
-        (void)c_snprintf(digits, sizeof digits, "%.*g", precision, r);
-        if (c_strtod(digits, NULL) == r) break;
-    }
-    point = strchr(digits, '.') ? "" : ".0";
-    exponent = strchr(digits, 'e');
-    if (!exponent) return (size_t)snprintf(to, NUMERAL_MOST, "%.26s%s", digits, point);
-    *exponent = '\0';
-    return (size_t)snprintf(to, NUMERAL_MOST, "%.20s%se%d", digits, point,
-                            (int16_t)strtol(exponent + 1, NULL, 10));
+    return real_write_shortest(to, r, notation);
 }
 
 static sdb_status put_bytes(struct printer *p, const void *data, size_t size)

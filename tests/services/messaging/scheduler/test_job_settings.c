@@ -134,8 +134,6 @@ static const struct {
     {"PRAGMA foreign_keys = ON", CASCADE, "0", "1"},
     {"PRAGMA recursive_triggers = ON", CHAIN, "4", "2"},
     {"PRAGMA case_sensitive_like = ON", "INSERT INTO log VALUES (''a'' LIKE ''A'')", "0", "1"},
-    {"PRAGMA fp_digits = 17", "INSERT INTO log VALUES ((0.1 + 0.2) || '''')",
-     "0.30000000000000004", "0.3"},
     {"PRAGMA ignore_check_constraints = ON", "INSERT OR IGNORE INTO log VALUES (''bad'')", "bad",
      ""},
     {"PRAGMA legacy_alter_table = ON",
@@ -255,10 +253,9 @@ START_TEST(job_with_an_unknown_setting_waits)
 {
     OK(define_seven(seven, sql));
     (void)sdb_sql_feature(sql, SDB_FEATURE_QUOTED_STRINGS, 0);
-    ask("PRAGMA foreign_keys = ON; PRAGMA fp_digits = 17");
+    ask("PRAGMA foreign_keys = ON");
     schedule("SELECT seven(1)");
-    replace_settings("foreign_keys no_quoted_strings fp_digits=17 function=seven",
-                     "writable_schema");
+    replace_settings("foreign_keys no_quoted_strings function=seven", "writable_schema");
     work(define_seven, "seven");
     ck_assert_str_eq(ask(STATE), "scheduled 0");
     ck_assert_str_eq(report, "j 0 waiting for another runner: this release does not know the "
@@ -281,6 +278,16 @@ START_TEST(job_with_a_removed_setting_runs_with_a_warning)
     ck_assert_ptr_nonnull(strstr(report, "j 0 "));
     ck_assert_ptr_nonnull(strstr(report, "compatibility has been removed, and is ignored"));
     ck_assert_ptr_nonnull(strstr(ask("SELECT message FROM job_history('j')"), "changelog"));
+}
+END_TEST
+
+START_TEST(job_with_a_stored_write_order_and_digits_follows_its_dialect)
+{
+    ask("PRAGMA foreign_keys = ON");
+    schedule("INSERT INTO log VALUES ((0.1 + 0.2) || '''')");
+    replace_settings("foreign_keys", "foreign_keys sqlite_write_order fp_digits=4");
+    work(NULL, NULL);
+    ck_assert_str_eq(ask(LOGGED), "0.30000000000000004");
 }
 END_TEST
 
@@ -449,6 +456,7 @@ int main(void)
                         sizeof removed_settings / sizeof *removed_settings);
     tcase_add_test(all, scheduling_again_drops_a_removed_setting);
     tcase_add_test(all, settings_of_another_definition_are_ignored);
+    tcase_add_test(all, job_with_a_stored_write_order_and_digits_follows_its_dialect);
     tcase_add_test(all, a_job_may_not_discard_messages);
     tcase_add_test(all, settings_give_no_rights);
     tcase_add_loop_test(all, a_job_is_stored_sql, 0, 2);

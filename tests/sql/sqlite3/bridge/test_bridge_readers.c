@@ -143,8 +143,8 @@ static const char *const changes[] = {
     "CREATE VIRTUAL TABLE temp.graph USING graph", "DROP TABLE temp.graph",
     "CREATE TEMP TRIGGER r AFTER UPDATE ON plain BEGIN SELECT 1; END", "DROP TRIGGER r",
     "ATTACH '' AS aux; CREATE TABLE aux.far(n); CREATE TABLE aux.json_each(n)", "DETACH aux",
-    "PRAGMA dialect = standard", "PRAGMA dialect = sqlite", "PRAGMA fp_digits = 17",
-    "PRAGMA fp_digits = 15", "PRAGMA case_sensitive_like = 1", "PRAGMA case_sensitive_like = 0"};
+    "PRAGMA dialect = standard", "PRAGMA dialect = sqlite",
+    "PRAGMA case_sensitive_like = 1", "PRAGMA case_sensitive_like = 0"};
 
 static void open_with_schema(void)
 {
@@ -257,7 +257,8 @@ static void change_main(uint64_t *seed)
     case 1: define_function(functions[pick % LENGTH(functions)], is_unusual); break;
     case 2: define_module(is_unusual); break;
     case 3:
-        (void)sdb_sql_feature(bridge_sql(db), pick % (SDB_FEATURE_STANDARD_ORDER + 1), !is_unusual);
+        (void)sdb_sql_feature(bridge_sql(db), pick % (SDB_FEATURE_FOREIGN_KEY_ACTIONS + 1),
+                              !is_unusual);
         break;
     case 4:
         for (unsigned i = 0; i < LIMITS; i++)

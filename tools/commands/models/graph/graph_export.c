@@ -16,6 +16,7 @@
 #include <sdb/table.h>
 
 #include "engine/text/utf8.h"
+#include "engine/value/real_text.h"
 #include "tools/common/target.h"
 #include "tools/commands/models/graph/graph_transfer.h"
 #include "tools/common/tool_feature.h"
@@ -116,7 +117,7 @@ static bool has_type(sdb_stmt *row, const char *type)
 static void add_value(struct export *x, sdb_stmt *row)
 {
     const double real = has_type(row, "object") ? NAN : sdb_stmt_real(row, VALUE);
-    char text[32];
+    char text[REAL_TEXT_MAX];
 
     if (has_type(row, "true") || has_type(row, "false")) {
         add_escaped(x, sdb_stmt_text(row, TYPE));
@@ -125,8 +126,7 @@ static void add_value(struct export *x, sdb_stmt *row)
     } else if (!isfinite(real)) {
         bytebuf_add_text(&x->out, isnan(real) ? "NaN" : real < 0 ? "-INF" : "INF");
     } else {
-        (void)snprintf(text, sizeof text, "%.15g", real);
-        if (strtod(text, NULL) != real) (void)snprintf(text, sizeof text, "%.17g", real);
+        (void)real_write_shortest(text, real, NOTATION_PRINTF);
         bytebuf_add_text(&x->out, text);
     }
 }

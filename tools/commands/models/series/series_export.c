@@ -11,6 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/value/real_text.h"
 #include "tools/common/query.h"
 #include "tools/common/target.h"
 #include "tools/commands/models/series/series_transfer.h"
@@ -63,7 +64,7 @@ static bool add_number(struct line_export *e, unsigned column)
 {
     const double real = sdb_stmt_real(e->rows, column);
     const long long integer = sdb_stmt_int(e->rows, column);
-    char text[32];
+    char text[REAL_TEXT_MAX];
 
     if (sdb_stmt_type(e->rows, column) == SDB_INTEGER) {
         if (has_type(e->rows, column, "BOOL"))
@@ -72,12 +73,9 @@ static bool add_number(struct line_export *e, unsigned column)
             bytebuf_add_format(&e->text, "%lldi", integer);
         return true;
     }
-    for (int digits = 15; digits <= 17; digits++) {
-        (void)snprintf(text, sizeof text, "%.*g", digits, real);
-        if (strtod(text, NULL) == real) break;
-    }
-    bytebuf_add_text(&e->text, text);
-    return isfinite(real);
+    if (!isfinite(real)) return false;
+    bytebuf_add(&e->text, text, real_write_shortest(text, real, NOTATION_PRINTF));
+    return true;
 }
 
 static bool add_field(struct line_export *e, unsigned column)
