@@ -90,7 +90,10 @@ START_TEST(modifiers_see_the_date_as_written)
           "2023-03-02|2023-03-30|2024-02-29|2023-02-01|2023-03-30|2023-04-03");
     GIVES("SELECT date('2023-01-31', '+1 month', 'ceiling', 'floor'),"
           "date('2023-01-01 24:00', 'start of day'), date('2023-01-01', 'weekday 3.0')",
-          "2023-03-03|2023-01-01|2023-01-04");
+          "2023-03-03|2023-01-02|2023-01-04");
+    GIVES("SELECT datetime('2023-12-31 24:00'), time('24:00'), time('24:01'), time('24:00:00.1'),"
+          "time('12:00', '+24:30'), date('2023-01-01', '.5 days')",
+          "2024-01-01 00:00:00|00:00:00|NULL|NULL|NULL|NULL");
 }
 END_TEST
 
@@ -100,6 +103,9 @@ START_TEST(calendar_has_exact_ends)
           "date('-4713-11-24 11:59'), date('9999-12-31 23:00-05:00')", "0.0|NULL|NULL|NULL");
     GIVES("SELECT strftime('%s', -1.25, 'unixepoch', 'subsec'),"
           "time('10:00:00.' || printf('%.99c', '1'), 'subsec')", "-1.250|10:00:00.111");
+    GIVES("SELECT date('2024-05-15', '+5000000 days', '-5000000 days'), date('-0001-02-03'),"
+          "date('2024-05-15', '+8000 years', '-8000 years'), strftime('%Y', '-0001-02-03'),"
+          "date(253402300799.5, 'auto')", "2024-05-15|-0001-02-03|NULL|-001|NULL");
 }
 END_TEST
 
@@ -186,6 +192,9 @@ START_TEST(dates_move_to_the_end_of_a_period_or_back_to_a_weekday)
           "2023-02-28|2023-12-31");
     GIVES("SELECT date('2024-03-06', 'weekday ' || value) FROM generate_series(-7, -1)",
           "NULL;2024-03-02;2024-03-01;2024-02-29;2024-03-06;2024-03-05;2024-03-04");
+    GIVES("SELECT date('2024-05-15', 'weekday -0'), date('2024-05-12', 'weekday -0'),"
+          "date('2024-05-15', 'weekday 0'), date('2023-02-31', 'end of month', 'floor')",
+          "2024-05-12|2024-05-12|2024-05-19|2023-02-28");
 }
 END_TEST
 

@@ -181,6 +181,19 @@ START_TEST(removed_settings_are_refused)
 }
 END_TEST
 
+START_TEST(other_digits_of_reals_are_refused)
+{
+    enum { DBCONFIG_FP_DIGITS = 1023 };
+    int digits = 0;
+
+    OPENS("a.db", RWC, "0: not an error");
+    EQ(sqlite3_db_config(other, DBCONFIG_FP_DIGITS, 15, &digits), SQLITE_ERROR);
+    ck_assert_ptr_nonnull(strstr(sqlite3_errmsg(other), "supports only 17 digits, got 15"));
+    EQ(sqlite3_db_config(other, DBCONFIG_FP_DIGITS, 0, &digits), SQLITE_OK);
+    EQ(digits, 17);
+}
+END_TEST
+
 START_TEST(flags_and_uri_parameters_are_checked)
 {
     OPENS("a.db", SQLITE_OPEN_CREATE, "21: bad parameter or other API misuse");
@@ -580,6 +593,7 @@ int main(void)
     tcase_add_loop_test(cases, reset_and_finalize_restore_the_error, 0, 2);
     tcase_add_test(cases, an_interrupt_lasts_while_a_statement_is_active);
     tcase_add_test(cases, removed_settings_are_refused);
+    tcase_add_test(cases, other_digits_of_reals_are_refused);
     tcase_add_test(cases, flags_and_uri_parameters_are_checked);
     tcase_add_test(cases, memory_databases_are_shared_by_name);
     tcase_add_loop_test(cases, a_path_is_free_once_its_file_has_gone, 0, 2);
