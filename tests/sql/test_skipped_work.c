@@ -175,8 +175,8 @@ START_TEST(a_replace_that_keeps_shared_keys_equals_a_delete_and_an_insert)
     static const char replace[] =
         "REPLACE INTO r SELECT value % 5, char(97 + value % 3 - value % 2 * 32), "
         "CASE value % 7 WHEN 0 THEN NULL WHEN 1 THEN 2.0 WHEN 2 THEN zeroblob(5000) "
-        "ELSE value / 4 % 3 END FROM (SELECT value * value / 7 AS value FROM "
-        "generate_series(#1, #1 + 2))";
+        "ELSE (value >> 2) % 3 END FROM (SELECT CAST(floor(value * value / 7) AS INT) AS value "
+        "FROM generate_series(#1, #1 + 2))";
     static const char rows[] = "SELECT k, a, typeof(b), length(b) FROM r; PRAGMA integrity_check";
     char text[sizeof replace], expected[1000];
 

@@ -376,8 +376,8 @@ END_TEST
 START_TEST(counters_revert_after_each_trigger_and_survive_a_failure)
 {
     choose_order(_i);
-    DO("PRAGMA foreign_keys = ON; CREATE TABLE t(id INTEGER PRIMARY KEY); CREATE TABLE log(a, b);"
-       "CREATE TRIGGER g AFTER INSERT ON t BEGIN "
+    DO("PRAGMA foreign_keys = ON; /* sdb:sqlite */ CREATE TABLE t(id INTEGER PRIMARY KEY);"
+       "CREATE TABLE log(a, b); CREATE TRIGGER g AFTER INSERT ON t BEGIN "
        "INSERT INTO log VALUES (last_insert_rowid(), changes()); END;"
        "CREATE TRIGGER h AFTER INSERT ON t BEGIN "
        "INSERT INTO log VALUES (last_insert_rowid(), changes()); END; INSERT INTO t VALUES (70)");
@@ -392,7 +392,8 @@ START_TEST(counters_revert_after_each_trigger_and_survive_a_failure)
     GIVES("SELECT * FROM log", "90|8");
     DO("INSERT INTO t VALUES (1), (2); DROP TABLE log; DROP TRIGGER i;"
        "INSERT INTO child VALUES (1)");
-    GIVES("SELECT total_changes(); DROP TABLE t; SELECT changes(), total_changes()", "19;2|22");
+    GIVES("SELECT total_changes(); /* sdb:sqlite */ DROP TABLE t;"
+          "SELECT changes(), total_changes()", "19;2|22");
 }
 END_TEST
 

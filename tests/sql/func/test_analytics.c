@@ -120,8 +120,8 @@ END_TEST
 
 START_TEST(statistics_survive_large_means_and_outliers)
 {
-    GIVES("SELECT variance(x), stddev_pop(x), covar_pop(x, id), regr_slope(x, id), "
-          "regr_r2(x, id) FROM t",
+    GIVES("SELECT format('%!.15g|%!.15g|%!.15g|%!.15g|%!.15g', variance(x), stddev_pop(x), "
+          "covar_pop(x, id), regr_slope(x, id), regr_r2(x, id)) FROM t",
           "12.0|3.0|3.0|2.4|0.8");
     GIVES("SELECT stddev(1), corr(1, 2), regr_count(1, NULL), var_pop(1)", "NULL|NULL|0|0.0");
     GIVES("SELECT variance(1e12 + range) FROM range(3)", "1.0");

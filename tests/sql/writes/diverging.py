@@ -344,6 +344,15 @@ def _plan_order(d: Difference) -> Iterator[Data]:
             yield from _if_agrees(d, variant)
 
 
+@rule("a false duplicate after REPLACE under foreign keys")
+def _false_duplicate(d: Difference) -> Iterator[Data]:
+    """If foreign keys are on, SQLite checks the keys again after REPLACE has deleted a row, and
+    UPDATE OR REPLACE can then fail although no two rows are equal."""
+    if d.aspect == "code" and not d.got and d.matches("UPDATE OR REPLACE"):
+        yield from _if_agrees(d, d.program[:-1] + ["PRAGMA foreign_keys = OFF"] + d.program[-1:])
+        yield from _if_agrees(d, [step for step in d.program if step != "PRAGMA foreign_keys = ON"])
+
+
 @rule("order of an index scan without a hint")
 def _unhinted_order(d: Difference) -> Iterator[Data]:
     """The same for the steps of triggers and for WITHOUT ROWID tables, where NOT INDEXED is refused

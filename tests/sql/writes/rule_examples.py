@@ -15,6 +15,13 @@ class Example(NamedTuple):
 
 
 EXAMPLES = [
+    Example("a false duplicate after REPLACE under foreign keys", """:memory:
+        PRAGMA foreign_keys = ON
+        CREATE TABLE t1(id TEXT NOT NULL, c2 INT, c4 TEXT UNIQUE, PRIMARY KEY (id, c2))
+        CREATE TABLE t2(r1 TEXT, r2 INT, FOREIGN KEY (r1, r2) REFERENCES t1(id, c2))
+        INSERT INTO t1 VALUES ('x', 5, NULL), ('', -1, 'x')
+        UPDATE OR REPLACE t1 SET c4 = s.n, id = '' FROM (SELECT c2 AS k, count(*) AS n FROM t1
+            GROUP BY 1) AS s WHERE s.k = t1.c2"""),
     Example("the write lock after a failed ALTER TABLE", """main.db
         CREATE TABLE t1(id INT PRIMARY KEY, r2 INT, FOREIGN KEY (r2) REFERENCES t1(id))
         INSERT INTO t1 VALUES (1, NULL), (2, 1)
