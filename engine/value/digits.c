@@ -228,7 +228,8 @@ static char *put_fixed(char *to, double r, int places)
         return put_positional(to, &d, places);
     }
     d.count = DOUBLE_DIGITS_MAX;
-    return find_digits(r, &d) && d.power + places >= d.count ? put_positional(to, &d, places) : NULL;
+    return find_digits(r, &d) && d.power + places >= d.count
+               ? put_positional(to, &d, places) : NULL;
 }
 
 static char *put_general(char *to, double r, int precision, char letter)

@@ -358,16 +358,12 @@ static sdb_status check_conversion(struct sdb_stmt *stmt, const struct table *ta
     return stmt->parse.status;
 }
 
-/* A cast would take the bytes of a vector for characters, and write infinity as a word. */
-static void add_exact_text(struct sql_text *t, const struct column *column)
+/* A cast would take the bytes of a vector for characters. */
+static void add_vector_text(struct sql_text *t, const struct column *column)
 {
-    const bool is_vector = column_is_vector(column, &(struct embedding){0}) ||
-                           column_checks_vectors(column);
-
     sdb__text_add(t, "CASE typeof(");
     sdb__text_name(t, column->name);
-    sdb__text_add(t, is_vector ? ") WHEN 'blob' THEN vector_extract("
-                               : ") WHEN 'real' THEN quote(");
+    sdb__text_add(t, ") WHEN 'blob' THEN vector_extract(");
     sdb__text_name(t, column->name);
     sdb__text_add(t, ") ELSE ");
     sdb__text_name(t, column->name);
@@ -401,7 +397,9 @@ static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *c
     else if (strict_is_undecided(column->strict) &&
              (type.type == STRICT_TEXT || type.type == STRICT_DECIMAL))
         add_imported_text(&t, column, type.type == STRICT_DECIMAL);
-    else if (type.type == STRICT_TEXT) add_exact_text(&t, column);
+    else if (type.type == STRICT_TEXT &&
+             (column_is_vector(column, &(struct embedding){0}) || column_checks_vectors(column)))
+        add_vector_text(&t, column);
     else sdb__text_name(&t, column->name);
     sdb__text_add(&t, ")");
     if (type.type != STRICT_NONE && type.type != STRICT_ANY && !strict_is_undecided_decimal(type)) {

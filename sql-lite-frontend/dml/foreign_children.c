@@ -15,7 +15,7 @@
 #include "sql-lite-frontend/schema/time_keys.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
-/* A real is written with at least 15 digits, so those within this fraction may give one text. */
+/* A real that has a given text lies within this fraction of the number that the text spells. */
 #define REAL_TEXT_TOLERANCE 1e-14
 
 enum key_match {

@@ -24,7 +24,7 @@ enum {
 
 /* Text whose value is within this fraction of a number may be rounded to it. */
 #define NUMBER_TOLERANCE 4e-15
-/* The same for the 15 digits of a real that is compared with a decimal. */
+/* The same for the shortest text of a real that is compared with a decimal. */
 #define DECIMAL_TOLERANCE 1e-13
 
 /* The judgement of one key. Positions count from its tag. */

@@ -393,7 +393,9 @@ START_TEST(a_real_has_its_shortest_text_in_the_standard_dialect)
     GIVES("SELECT x, a, x::TEXT, x || '', format('{}', x), json_array(x) FROM t",
           SHORT_THIRD "|" SHORT_THIRD "|" SHORT_THIRD "|" SHORT_THIRD "|" SHORT_THIRD
           "|[" SHORT_THIRD "]");
-    GIVES("SELECT string_agg(x, '') FROM t", SHORT_THIRD);
+    GIVES("SELECT string_agg(x, ''), printf('%.1f %s', max(x), max(x)) FROM t",
+          SHORT_THIRD "|0.3 " SHORT_THIRD);
+    GIVES("ALTER TABLE t ALTER x TYPE TEXT; SELECT x FROM t", SHORT_THIRD);
     GIVES("SELECT x, x::TEXT, x || '' FROM u", SHORT_THIRD "|" SHORT_THIRD "|" SHORT_THIRD);
 }
 END_TEST
