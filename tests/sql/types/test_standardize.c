@@ -82,7 +82,7 @@ START_TEST(rows_that_do_not_fit_are_listed_and_nothing_changes)
                      "error t 2 i;error t 3 i;error t 4 s;error t 5 d;error t 7 ts;error t 8 ts;"
                      "error t 10 p;error t 11 p;error t 13 b;error t 15 x;error t 16 j;"
                      "error k 1 a;error w 'it''s', 2 c;error c 2");
-    BALKS(CONVERT " FORCE", "15 findings that DRY RUN lists; the first is in table t, row 2: 1.5");
+    BALKS(CONVERT " FORCE", "14 findings that DRY RUN lists; the first is in table t, row 2: 1.5");
     GIVES(SCHEMA, before.data);
     GIVES("PRAGMA dialect; SELECT count(*) FROM sqlite_temp_schema", "sqlite;0");
     BALKS("ALTER TABLE missing SET DIALECT standard", "no such table");

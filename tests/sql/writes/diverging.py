@@ -350,7 +350,9 @@ def _false_duplicate(d: Difference) -> Iterator[Data]:
     UPDATE OR REPLACE can then fail although no two rows are equal."""
     if d.aspect == "code" and not d.got and d.matches("UPDATE OR REPLACE"):
         yield from _if_agrees(d, d.program[:-1] + ["PRAGMA foreign_keys = OFF"] + d.program[-1:])
-        yield from _if_agrees(d, [step for step in d.program if step != "PRAGMA foreign_keys = ON"])
+        unchecked = [step for step, output in zip(d.program[:-1], d.sqlite_outputs)
+                     if step != "PRAGMA foreign_keys = ON" and b"FOREIGN KEY constr" not in output]
+        yield from _if_agrees(d, unchecked + d.program[-1:])  # the pragma is fixed in a transaction
 
 
 @rule("order of an index scan without a hint")
