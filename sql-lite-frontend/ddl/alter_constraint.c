@@ -370,8 +370,8 @@ static void add_vector_text(struct sql_text *t, const struct column *column)
     sdb__text_add(t, "::TEXT END");
 }
 
-/* The text of an undecided column. Inf, unlike 9e999, makes the cast to DECIMAL fail. */
-static void add_imported_text(struct sql_text *t, const struct column *column, bool is_decimal)
+/* A real gets its fewest digits. Inf, unlike 9e999, makes the cast to DECIMAL fail. */
+static void add_shortest_text(struct sql_text *t, const struct column *column, bool is_decimal)
 {
     const char *const parts[] = {"CASE typeof(@) WHEN 'real' THEN ",
                                  "replace(to_json(@), '9e999', 'Inf')",
@@ -396,10 +396,12 @@ static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *c
     if (has_using) sdb__text_add_bytes(&t, using.at, (size_t)(using.end - using.at));
     else if (strict_is_undecided(column->strict) &&
              (type.type == STRICT_TEXT || type.type == STRICT_DECIMAL))
-        add_imported_text(&t, column, type.type == STRICT_DECIMAL);
+        add_shortest_text(&t, column, type.type == STRICT_DECIMAL);
     else if (type.type == STRICT_TEXT &&
              (column_is_vector(column, &(struct embedding){0}) || column_checks_vectors(column)))
         add_vector_text(&t, column);
+    else if (type.type == STRICT_TEXT && stmt->parse.is_standard)
+        add_shortest_text(&t, column, false); /* the rows are copied in SQLite's dialect */
     else sdb__text_name(&t, column->name);
     sdb__text_add(&t, ")");
     if (type.type != STRICT_NONE && type.type != STRICT_ANY && !strict_is_undecided_decimal(type)) {
