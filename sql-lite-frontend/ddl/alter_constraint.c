@@ -358,32 +358,23 @@ static sdb_status check_conversion(struct sdb_stmt *stmt, const struct table *ta
     return stmt->parse.status;
 }
 
-/* A cast would keep only 15 digits of a real, and take the bytes of a vector for characters. */
-static void add_exact_text(struct sql_text *t, const struct column *column)
+/* A cast would take the bytes of a vector for characters. */
+static void add_vector_text(struct sql_text *t, const struct column *column)
 {
-    const bool is_vector = column_is_vector(column, &(struct embedding){0}) ||
-                           column_checks_vectors(column);
-
     sdb__text_add(t, "CASE typeof(");
     sdb__text_name(t, column->name);
-    sdb__text_add(t, is_vector ? ") WHEN 'blob' THEN vector_extract("
-                               : ") WHEN 'real' THEN quote(");
+    sdb__text_add(t, ") WHEN 'blob' THEN vector_extract(");
     sdb__text_name(t, column->name);
     sdb__text_add(t, ") ELSE ");
     sdb__text_name(t, column->name);
     sdb__text_add(t, "::TEXT END");
 }
 
-/*
- * The text of an undecided column. quote() has 15 or 17 digits, but a cell may have had 16. It
- * writes infinity as a finite number, whereas Inf makes the cast to DECIMAL fail.
- */
-static void add_imported_text(struct sql_text *t, const struct column *column, bool is_decimal)
+/* A real gets its fewest digits. Inf, unlike 9e999, makes the cast to DECIMAL fail. */
+static void add_shortest_text(struct sql_text *t, const struct column *column, bool is_decimal)
 {
-    static const char real[] =
-        "iif(CAST(format('%!.16g', @) AS REAL) = @ AND length(format('%!.16g', @)) < "
-        "length(quote(@)), format('%!.16g', @), replace(quote(@), '9.0e+999', 'Inf'))";
-    const char *const parts[] = {"CASE typeof(@) WHEN 'real' THEN replace(", real, ", '.0e', 'e')",
+    const char *const parts[] = {"CASE typeof(@) WHEN 'real' THEN ",
+                                 "replace(to_json(@), '9e999', 'Inf')",
                                  is_decimal ? "::DECIMAL::TEXT" : "", " ELSE @::TEXT END"};
 
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
@@ -405,8 +396,12 @@ static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *c
     if (has_using) sdb__text_add_bytes(&t, using.at, (size_t)(using.end - using.at));
     else if (strict_is_undecided(column->strict) &&
              (type.type == STRICT_TEXT || type.type == STRICT_DECIMAL))
-        add_imported_text(&t, column, type.type == STRICT_DECIMAL);
-    else if (type.type == STRICT_TEXT) add_exact_text(&t, column);
+        add_shortest_text(&t, column, type.type == STRICT_DECIMAL);
+    else if (type.type == STRICT_TEXT &&
+             (column_is_vector(column, &(struct embedding){0}) || column_checks_vectors(column)))
+        add_vector_text(&t, column);
+    else if (type.type == STRICT_TEXT && stmt->parse.is_standard)
+        add_shortest_text(&t, column, false); /* the rows are copied in SQLite's dialect */
     else sdb__text_name(&t, column->name);
     sdb__text_add(&t, ")");
     if (type.type != STRICT_NONE && type.type != STRICT_ANY && !strict_is_undecided_decimal(type)) {
