@@ -9,6 +9,7 @@
  */
 #include "engine/base/lanes.h"
 #include "sql-lite-frontend/batch/execution.h"
+#include "sql-lite-frontend/func/analytics/standard_functions.h"
 
 /* A search can cost this much a byte. Longer pieces go to like(), which can be interrupted. */
 enum { MAX_SEARCHED_BYTES = 64 };
@@ -21,6 +22,7 @@ struct piece {
 
 struct like_pattern {
     unsigned count; /* 1: there is no % */
+    bool reads_whole_text;
     struct piece pieces[];
 };
 
@@ -48,6 +50,7 @@ sdb_status sdb__like_prepare(struct execution *e, struct node *node)
     letters = execution_alloc(e, 2, text->size);
     if (!pattern || !letters) return SDB_NOMEM;
     folds = letters + text->size;
+    pattern->reads_whole_text = sdb__function_reads_whole_text(node->tagged.data);
     pattern->pieces[pattern->count++] = (struct piece){letters, folds, 0};
     for (uint32_t i = 0; i < text->size; i++) {
         const uint8_t lower = text->data[i] | 0x20;
@@ -116,10 +119,11 @@ static bool matches_bytes(const struct like_pattern *pattern, const uint8_t *tex
 
 bool sdb__like_matches(const struct like_pattern *pattern, const uint8_t *text, size_t size)
 {
-    /* Text ends at its first NUL. With a final %, cutting it there cannot create a match. */
+    /* SQLite's text ends at its first NUL. With a final %, cutting it cannot create a match. */
     const bool ends_open = pattern->count > 1 && !pattern->pieces[pattern->count - 1].size;
 
     if (!size) return matches_bytes(pattern, (const uint8_t *)"", 0);
+    if (pattern->reads_whole_text) return matches_bytes(pattern, text, size);
     if (ends_open && !matches_bytes(pattern, text, size)) return false;
     return matches_bytes(pattern, text, strnlen((const char *)text, size));
 }

@@ -366,7 +366,7 @@ static sdb_status find_row(struct sdb_stmt *stmt, int database, const char *tabl
         sdb__text_add_bytes(&t, condition, size);
         sdb__text_add(&t, ")");
     }
-    status = sdb__nested_run_check(stmt->sql, &t);
+    status = sdb__nested_run(stmt->sql, &t);
     *out = status == SDB_OK;
     return status == SDB_END ? SDB_OK : status;
 }

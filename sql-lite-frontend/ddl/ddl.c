@@ -24,7 +24,7 @@
 #include "sql-lite-frontend/ddl/create_as.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/legacy/ddl/dump_index.h"
-#include "sql-lite-frontend/legacy/resolve/misread_times.h"
+#include "sql-lite-frontend/legacy/resolve/refused_definitions.h"
 #include "sql-lite-frontend/legacy/schema/outdated.h"
 #include "sql-lite-frontend/ddl/ddl_warnings.h"
 #include "sql-lite-frontend/ddl/index_checks.h"
@@ -212,7 +212,9 @@ static bool counts_key(const struct table *table)
 static bool has_rules(const struct table *table)
 {
     for (unsigned i = 0; i < table->column_count; i++)
-        if (table->columns[i].generated) return true;
+        if (table->columns[i].generated ||
+            (table->columns[i].standard && *table->columns[i].standard_text == '('))
+            return true;
     return table->checks != NULL;
 }
 
@@ -296,7 +298,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     TRY(sdb__ddl_reload(stmt));
     if (d->select) return sdb__ddl_fill_table(stmt, d);
     TRY(sdb__ddl_judge_rules(stmt, d->database, d->name));
-    return sdb__misread_times_refuse(stmt, d);
+    return sdb__refused_check_new(stmt, d, d->name);
 }
 
 /* What is stored names no other database: the next connection may have none of that name. */
@@ -486,6 +488,7 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
         if (!sdb__expr_walk(i->expr, is_steady, stmt->sql))
             return unsteady(d->name, "index expressions");
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, d->keys.count));
+    TRY(sdb__refused_check_new(stmt, d, table->name));
     TRY(judge_index(stmt, d, table));
     TRY(sdb__ddl_claim(stmt, table));
     if (d->method) return sdb__method_create(stmt, d, table->name);
@@ -637,7 +640,7 @@ static sdb_status alter_table(struct sdb_stmt *stmt, const struct definition *d)
     TRY(sdb__alter_run(stmt));
     if (!stmt->sql->schema->log.changes.size && d->lenient) return SDB_OK;
     if (stmt->sql->schema->log.changes.size) TRY(sdb__ddl_reload(stmt));
-    return sdb__misread_times_refuse(stmt, d);
+    return sdb__refused_check_new(stmt, d, d->name);
 }
 
 static sdb_status run_definition(struct sdb_stmt *stmt)

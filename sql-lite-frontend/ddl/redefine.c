@@ -316,7 +316,7 @@ sdb_status sdb__redefine_validate_rows(struct sdb_stmt *stmt, const struct table
     if (column) sdb__text_name(&t, column);
     sdb__text_add(&t, column ? " IS NOT NULL" : check->text);
     sdb__text_add(&t, "\n)");
-    status = sdb__nested_run_check(stmt->sql, &t);
+    status = sdb__nested_run(stmt->sql, &t);
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (column)
         return FAIL(SDB_CONSTRAINT, "NOT NULL constraint failed: %s.%s", table->name, column);

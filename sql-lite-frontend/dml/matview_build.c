@@ -138,13 +138,6 @@ static sdb_status claim_sources(sdb_stmt *host, const struct matview_query *quer
     return SDB_OK;
 }
 
-/* A view with wrong results is refused. One that exists, or that a dump restores, keeps them. */
-static bool creates_new_view(const sdb_stmt *stmt)
-{
-    return stmt && stmt->parse.statement->kind == STATEMENT_CREATE_VIEW && !stmt->sql->depth &&
-           matview_refuses_wrong_results(stmt->sql) && !dump_is_loading(stmt->sql);
-}
-
 static sdb_status fill_maintained(sdb_stmt *host, const struct matview_query *query,
                                   struct matview_writer *store, sdb_keyspace *keyspace)
 {
@@ -173,8 +166,7 @@ static sdb_status fill_view(sdb_stmt *stmt, sdb_stmt *host, const struct table *
     TRY(sdb__matview_query(&host->arena, host->run.schema, view,
                            stmt ? session_guard(host->sql) : NULL, host->planner.next_source,
                            &query));
-    host->run.adds_view_rows = creates_new_view(stmt);
-    if (query.advice && host->run.adds_view_rows) return FAIL(SDB_INVALID, "%s", query.advice);
+    if (query.refusal) return FAIL(SDB_INVALID, "%s", query.refusal);
     TRY(claim_sources(host, &query));
     TRY(sdb__matview_writer_begin(store, table_txn(&host->run, view), view->keyspace));
     if (!given) {
@@ -218,15 +210,14 @@ sdb_status sdb__matview_refill(struct sdb_stmt *stmt, const struct table *view)
 }
 
 /* Runs the query without any effect. */
-static sdb_status compute_view(sdb_stmt *host, const struct table *view, bool as_new)
+static sdb_status compute_view(sdb_stmt *host, const struct table *view)
 {
     uint64_t checksum = 0;
     struct matview_query query;
 
     TRY(sdb__matview_query(&host->arena, host->run.schema, view, NULL, host->planner.next_source,
                            &query));
-    if (query.advice && as_new) return FAIL(SDB_INVALID, "%s", query.advice);
-    host->run.adds_view_rows = as_new;
+    if (query.refusal) return FAIL(SDB_INVALID, "%s", query.refusal);
     return sdb__matview_encode_input(host, &query, (struct matview_encoder){
                             .take = sdb__matview_add_to_checksum, .context = &checksum});
 }
@@ -238,7 +229,7 @@ sdb_status sdb__matview_check_as_new(const struct run *run, const struct table *
 
     if (view->materialization != MATERIALIZED_CURRENT) return SDB_OK;
     TRY(sdb__matview_open_host(run, run->sql->schema, &host));
-    status = compute_view(host, view, true);
+    status = compute_view(host, view);
     nested_free(host);
     return status;
 }
@@ -250,7 +241,7 @@ sdb_status sdb__matview_start_recording(const struct run *run, const struct sche
     sdb_stmt *host;
 
     TRY(sdb__matview_open_host(run, schema, &host));
-    status = compute_view(host, view, false);
+    status = compute_view(host, view);
     nested_free(host);
     if (status != SDB_OK) return matview_is_row_error(status) ? SDB_END : status;
     return fill_in_host(NULL, run, schema, view);
@@ -278,15 +269,19 @@ bool sdb__matview_may_drift(const struct schema *schema, const struct table *vie
     return may_drift || status == SDB_NOMEM;
 }
 
-static sdb_status warn_of_wrong_results(struct sdb_stmt *stmt, const struct table *view)
+/* A dump may have a view whose query is now refused. It stays empty, and reading it fails. */
+static sdb_status fill_from_dump(struct sdb_stmt *stmt, const struct table *view)
 {
+    struct sdb_sql *sql = stmt->sql;
     const sdb_status status = sdb__matview_check_as_new(&stmt->run, view);
     char what[WARNING_BYTES];
 
+    if (status == SDB_OK) return fill_in_host(stmt, &stmt->run, sql->schema, view);
     if (status != SDB_INVALID) return status;
-    (void)snprintf(what, sizeof what, "its results may be wrong: %s", sdb_errmsg());
-    sdb__dump_warn(stmt->sql, view->name, what);
-    return SDB_OK;
+    (void)snprintf(what, sizeof what, "it cannot be computed: %s", sdb_errmsg());
+    sdb__dump_warn(sql, view->name, what);
+    return sdb__schema_mark(sql->databases[view->database].db, table_txn(&stmt->run, view),
+                            sql->schema, view->database, view->id, INDEX_STALE);
 }
 
 sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view)
@@ -299,9 +294,10 @@ sdb_status sdb__matview_build(struct sdb_stmt *stmt, const struct table *view)
     if (is_new && view->materialization == MATERIALIZED_CURRENT &&
         !stmt->sql->pragmas.bears_mistakes)
         TRY(matview_named(sdb__matview_check_connection(stmt), view));
-    TRY(matview_named(fill_in_host(stmt, &stmt->run, stmt->sql->schema, view), view));
-    if (is_new && dump_is_loading(stmt->sql) && matview_refuses_wrong_results(stmt->sql))
-        TRY(warn_of_wrong_results(stmt, view));
+    if (is_new && dump_is_loading(stmt->sql))
+        TRY(matview_named(fill_from_dump(stmt, view), view));
+    else
+        TRY(matview_named(fill_in_host(stmt, &stmt->run, stmt->sql->schema, view), view));
     return is_new ? sdb__txn_need_feature(table_txn(&stmt->run, view), FEATURE_SQL_STANDARD)
                   : SDB_OK;
 }

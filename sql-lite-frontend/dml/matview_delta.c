@@ -313,12 +313,10 @@ static sdb_status run_deltas(struct writer *w, const struct followed_view *v, in
         TRY(sdb__model_guarded_begin(writer_txn(w), &guarding));
     run->exact_like = false;
     run->runs = ++m->runs;
-    run->adds_view_rows = sign > 0 && matview_refuses_wrong_results(run->sql);
     m->running = v;
     m->unindexed.size = 0;
     status = v->is_recorded ? change_recorded(w, v, sign) : run_plans(m, v, sign);
     if (status == SDB_OK) status = index_changed_row(m);
-    run->adds_view_rows = false;
     run->runs = runs;
     run->exact_like = exact_like;
     sdb__model_guarded_end(writer_txn(w), guarding);

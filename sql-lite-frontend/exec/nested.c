@@ -61,17 +61,3 @@ sdb_status sdb__nested_run(struct sdb_sql *sql, struct sql_text *t)
     nested_free(stmt);
     return status;
 }
-
-sdb_status sdb__nested_run_check(struct sdb_sql *sql, struct sql_text *t)
-{
-    sdb_stmt *stmt;
-    sdb_status status;
-
-    TRY(sdb__nested_prepare(sql, t, &stmt));
-    stmt->tests_check = true;
-    stmt->is_planned = false;
-    status = sdb__nested_step(sql, stmt);
-    stmt->tests_check = stmt->is_planned = false; /* no ordinary query may reuse the plan */
-    nested_free(stmt);
-    return status;
-}

@@ -27,8 +27,6 @@ SDB_MUST_USE sdb_status sdb__nested_judge(struct sdb_sql *sql, struct sql_text *
 SDB_MUST_USE sdb_status sdb__nested_step(struct sdb_sql *sql, sdb_stmt *stmt);
 /* Does all that, once. */
 SDB_MUST_USE sdb_status sdb__nested_run(struct sdb_sql *sql, struct sql_text *t);
-/* The same for a query with the condition of a CHECK, which is typed as it is for a write. */
-SDB_MUST_USE sdb_status sdb__nested_run_check(struct sdb_sql *sql, struct sql_text *t);
 
 /* For a caller that reads several rows, or keeps the statement. */
 static inline sdb_status nested_bind(sdb_stmt *stmt, unsigned number, struct value value)

@@ -11,6 +11,7 @@
 #include "engine/text/utf8.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/expr/run_meter.h"
+#include "sql-lite-frontend/func/analytics/standard_functions.h"
 
 #define ARGS                                                                                       \
     const struct call *call, const struct value *const *args, unsigned count, struct value *out
@@ -49,6 +50,12 @@ static sdb_status text_of(const struct call *call, const struct value *arg, stru
     return sdb__value_to_text(call->arena, arg, out);
 }
 
+/* The part of a text that a function reads. SQLite's functions stop at a NUL. */
+static struct value part_read(const struct call *call, struct value text)
+{
+    return sdb__function_reads_whole_text(call->function) ? text : text_to_nul(text);
+}
+
 static sdb_status alloc(const struct call *call, size_t size, uint8_t **out)
 {
     if (size > SDB_VALUE_MAX) return FAIL(SDB_LIMIT, "string or blob too big; the limit is 2 GiB");
@@ -69,7 +76,7 @@ static sdb_status f_length(ARGS)
         return SDB_OK;
     }
     TRY(text_of(call, args[0], &x));
-    x = text_to_nul(x);
+    x = part_read(call, x);
     for (; x.size - i >= 8 && is_ascii_word(x.data + i); i += 8) length += 8;
     for (; i < x.size; i++) length += (x.data[i] & 0xc0) != 0x80;
     *out = value_int(length);
@@ -170,7 +177,7 @@ static sdb_status f_substr(ARGS)
     TRY(text_of(call, args[0], &x));
     if (count > 2) size = sdb__value_integer(args[2]);
     if (size == INT64_MIN) size++;
-    if (!bytes) x = text_to_nul(x);
+    if (!bytes) x = part_read(call, x);
     end = x.data + x.size;
     if (from < 0) { /* from the end */
         if (bytes)
@@ -220,7 +227,7 @@ static sdb_status trim(ARGS, bool left, bool right)
     if (args[0]->type == VALUE_NULL || (count > 1 && args[1]->type == VALUE_NULL)) return SDB_OK;
     TRY(text_of(call, args[0], &x));
     if (count > 1) TRY(text_of(call, args[1], &set));
-    set = text_to_nul(set);
+    set = part_read(call, set);
     while (left && x.size && (size = trims(&x, &set, false)) != 0) {
         x.data += size;
         x.size -= (uint32_t)size;
@@ -286,7 +293,7 @@ static sdb_status f_replace(ARGS)
     TRY(text_of(call, args[0], &x));
     TRY(text_of(call, args[1], &from));
     TRY(text_of(call, args[2], &to));
-    if (from.size && !*from.data) from.size = 0;
+    if (from.size && !*from.data && !sdb__function_reads_whole_text(call->function)) from.size = 0;
     *out = from.size ? x : *args[0];
     if (!from.size || !x.size) return SDB_OK;
     end = x.data + x.size;
@@ -313,7 +320,8 @@ static sdb_status f_unicode(ARGS)
 
     (void)count;
     TRY(text_of(call, args[0], &x));
-    if (x.type != VALUE_NULL && x.size && *x.data)
+    if (x.type != VALUE_NULL && x.size &&
+        (*x.data || sdb__function_reads_whole_text(call->function)))
         *out = value_int(char_code(x.data, char_size(x.data, x.data + x.size)));
     return SDB_OK;
 }
@@ -484,13 +492,14 @@ static sdb_status match(ARGS, struct marks marks)
     TRY(limit_judge(call->run->limits, SDB_LIMIT_PATTERN_BYTES, pattern.size));
     if (count > 2) {
         TRY(text_of(call, args[2], &escape));
-        escape = text_to_nul(escape);
+        escape = part_read(call, escape);
         if (!escape.size || char_size(escape.data, escape.data + escape.size) != escape.size)
             return FAIL(SDB_INVALID, "ESCAPE expression must be a single character");
+        if (!*escape.data) return FAIL(SDB_INVALID, "the ESCAPE character cannot be NUL");
         marks.escape = wide_char(escape.data, escape.size);
     }
-    pattern = text_to_nul(pattern);
-    x = text_to_nul(x);
+    pattern = part_read(call, pattern);
+    x = part_read(call, x);
     status =
         matches(call, pattern.data, pattern.data + pattern.size, x.data, x.data + x.size, &marks);
     if (status < SDB_OK) return status;
@@ -604,6 +613,35 @@ struct beginning sdb__pattern_beginning(const struct pattern *pattern, const str
     }
     if (pattern->of_numbers && begins_number(&b)) b.size = 0;
     return b;
+}
+
+/* The standard dialect's variants of the functions below that stop at a NUL. */
+static const struct function whole_text_functions[] = {
+    {.name = "glob", 2, 2, PURE, f_glob, .text_args = 2},
+    {.name = "length", 1, 1, PURE, f_length, .text_args = 1},
+    {.name = "ltrim", 2, 2, PURE, f_ltrim, .text_args = 2},
+    {.name = "replace", 3, 3, PURE, f_replace, .text_args = 3},
+    {.name = "rtrim", 2, 2, PURE, f_rtrim, .text_args = 2},
+    {.name = "substr", 2, 3, PURE, f_substr, .integer_args = 1 << 1 | 1 << 2, .text_args = 1},
+    {.name = "substring", 2, 3, PURE, f_substr, .integer_args = 1 << 1 | 1 << 2, .text_args = 1},
+    {.name = "trim", 2, 2, PURE, f_trim, .text_args = 2},
+    {.name = "unicode", 1, 1, PURE, f_unicode},
+    {.name = NULL},
+};
+
+const struct function *sdb__function_of_whole_text(const struct function *function, unsigned count)
+{
+    for (const struct function *f = whole_text_functions; f->name; f++)
+        if (f->scalar == function->scalar && (int)count >= f->least &&
+            strcmp(f->name, function->name) == 0)
+            return f;
+    return function;
+}
+
+bool sdb__function_reads_whole_text(const struct function *function)
+{
+    return (uintptr_t)function - (uintptr_t)whole_text_functions < sizeof whole_text_functions ||
+           function == &sdb__function_exact_like || (function && function->scalar == f_ilike);
 }
 
 const struct function sdb__functions_text[] = {

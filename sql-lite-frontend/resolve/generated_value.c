@@ -2,6 +2,7 @@
 /* generated_value.c: see generated_value.h. */
 #include "sql-lite-frontend/resolve/generated_value.h"
 
+#include "sql-lite-frontend/legacy/resolve/refused_definitions.h"
 #include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/types/type_standard.h"
 
@@ -15,39 +16,15 @@ struct expr *sdb__resolve_definition(struct resolver *r, struct select *over, co
     sdb__resolve_over(&aside, copy, over);
     over->from.first->alias = alias;
     r->next_source = aside.next_source;
-    return r->p->status == SDB_OK ? copy : NULL;
+    if (r->p->status != SDB_OK) return NULL;
+    const char *reason = r->has_digit_booleans ? NULL : sdb__expr_refusal(copy);
+
+    return reason ? sdb__refused_definition(r, over, x, reason) : copy;
 }
 
 struct expr *sdb__resolve_rule(struct resolver *r, struct select *over, const struct expr *x)
 {
-    const bool outer = r->has_digit_booleans;
-    struct expr *resolved;
-
-    r->has_digit_booleans = true;
-    resolved = sdb__resolve_definition(r, over, x);
-    r->has_digit_booleans = outer;
-    return resolved;
-}
-
-/* Resolves `x` as if the table's dates and timestamps were plain text. */
-static struct expr *resolve_without_times(struct resolver *r, struct select *over,
-                                          const struct expr *x)
-{
-    struct source *source = over->from.first;
-    struct fact *typed = source->columns;
-    struct fact *plain = sdb__parse_array(r->p, source->column_count, sizeof *plain);
-    struct expr *resolved;
-
-    if (!plain) return NULL;
-    for (unsigned i = 0; i < source->column_count; i++) {
-        plain[i] = typed[i];
-        if (plain[i].strict.type == STRICT_DATE || plain[i].strict.type == STRICT_TIMESTAMP)
-            plain[i].strict = strict_of(STRICT_TEXT);
-    }
-    source->columns = plain;
-    resolved = sdb__resolve_rule(r, over, x);
-    source->columns = typed;
-    return resolved;
+    return sdb__resolve_definition(r, over, x);
 }
 
 struct expr *sdb__resolve_generated(struct resolver *r, struct select *over,
@@ -57,14 +34,15 @@ struct expr *sdb__resolve_generated(struct resolver *r, struct select *over,
     const bool has_no_type = column->affinity <= AFFINITY_BLOB;
 
     if (!has_no_type && (column->policy == POLICY_ROUND || !strict_is_number(column->strict)))
-        return sdb__resolve_rule(r, over, x);
-    const struct expr *typed = sdb__resolve_definition(r, over, x);
+        return sdb__resolve_definition(r, over, x);
+    struct expr *typed = sdb__resolve_definition(r, over, x);
 
-    if (!typed) return NULL;
+    if (!typed || sdb__refused_reason(typed)) return typed;
     const struct strict type = typed->strict;
 
-    /* `year INT AS (day + 0)` keeps SQLite's meaning, or the table would refuse every row. */
-    if (!has_no_type && strict_is_temporal(type)) return resolve_without_times(r, over, x);
+    if (!has_no_type && strict_is_temporal(type))
+        return sdb__refused_definition(r, over, x, "a generated column of numbers cannot hold a "
+                                       "time; use year(), date_diff() or unixepoch()");
     /* Exact arithmetic can have more places than the column, even where 15 digits would fit. */
     if (type.type == STRICT_DECIMAL && type.flags == DECIMAL_COMPUTED &&
         (column->strict.precision ? !type.precision || type.places > column->strict.places
@@ -80,5 +58,5 @@ struct expr *sdb__resolve_generated(struct resolver *r, struct select *over,
           x->kind != EXPR_COLLATE)))
         x = sdb__expr_clone(r->p, &(struct expr){.kind = EXPR_CAST, .affinity = AFFINITY_REAL,
                                                  .left = x, .at = x->at});
-    return sdb__resolve_rule(r, over, x);
+    return sdb__resolve_definition(r, over, x);
 }

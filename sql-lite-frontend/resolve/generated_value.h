@@ -10,7 +10,6 @@
  * `over`. NULL: r->p has failed.
  */
 struct expr *sdb__resolve_definition(struct resolver *r, struct select *over, const struct expr *x);
-/* The same for a CHECK or a generated column, where the text of a BOOLEAN is 0 or 1. */
 struct expr *sdb__resolve_rule(struct resolver *r, struct select *over, const struct expr *x);
 /* The resolved value of a generated column, before column_convert. NULL: r->p has failed. */
 struct expr *sdb__resolve_generated(struct resolver *r, struct select *over,

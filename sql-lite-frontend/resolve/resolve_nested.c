@@ -196,10 +196,7 @@ static bool resolve_quantified_list(struct resolver *r, struct expr *x, struct s
         expr_row_to_struct(i->expr);
         sdb__resolve_over(r, i->expr, core);
     }
-    if (is_standard && r->p->status == SDB_OK)
-        sdb__text_number_quantified(&(struct typing){r->p, .is_maintained = r->is_maintained,
-                                                     .keeps_results = resolver_keeps_results(r)},
-                                    x);
+    if (is_standard && r->p->status == SDB_OK) sdb__text_number_quantified(r->p, x);
     sdb__resolve_strict(r, x);
     return true;
 }

@@ -2,11 +2,13 @@
 /* resolve_strict.c: applies the type rules (types/typing.h) to each resolved operation. */
 #include "engine/base/ascii.h"
 #include "engine/base/inline.h"
+#include "sql-lite-frontend/func/analytics/standard_functions.h"
 #include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/param_literal.h"
 #include "sql-lite-frontend/types/type_document.h"
 #include "sql-lite-frontend/types/type_text_number.h"
 #include "sql-lite-frontend/types/type_nested.h"
@@ -42,11 +44,9 @@ struct strict sdb__resolve_column_type(const struct table *table, const struct c
 
 static struct typing typing_of(const struct resolver *r)
 {
-    if (r->is_definition || r->has_digit_booleans)
-        return (struct typing){r->p, TYPING_DEFINITION,
-                               .has_digit_booleans = r->has_digit_booleans};
-    return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT,
-                           .keeps_results = r->is_maintained, .is_maintained = r->is_maintained};
+    if (r->has_digit_booleans) return (struct typing){r->p, TYPING_DEFINITION};
+    return (struct typing){r->p, resolver_is_stored(r) || r->is_definition || r->is_maintained
+                                     ? TYPING_STORED : TYPING_STATEMENT};
 }
 
 bool sdb__select_is_returned(const struct parse *p, const struct select *core)
@@ -107,7 +107,6 @@ static void type_operator(const struct typing *t, struct expr *x)
         strict_is_own(x->left->strict) || (x->right && strict_is_own(x->right->strict));
 
     if (x->op == OP_CONCAT) {
-        if (t->has_digit_booleans) return;
         spell_boolean(t->p, &x->left);
         spell_boolean(t->p, &x->right);
         return;
@@ -138,10 +137,8 @@ void sdb__resolve_in_scope(struct resolver *r, struct expr *x, struct select *co
     const struct typing t = typing_of(r);
     const bool is_member = r->p->status == SDB_OK && takes_document_member(r, x, core);
 
-    sdb__type_check_nested_dates(
-        &(struct typing){r->p, .origin = resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT},
-        x, core);
-    sdb__type_division(&t, x, core);
+    sdb__type_check_nested_dates(&t, x, core);
+    sdb__type_division(&t, x, core, r->is_definition);
     sdb__resolve_strict(r, x);
     if (is_member && r->p->status == SDB_OK) sdb__type_as_member(r->p, x);
 }
@@ -178,15 +175,14 @@ static void apply_type_rules(struct resolver *r, struct typing t, struct expr *x
 
 static APART void apply_standard_rules(struct resolver *r, struct expr *x)
 {
-    const struct typing t = {r->p, .origin = resolver_is_stored(r) ? TYPING_STORED
-                                                                   : TYPING_STATEMENT,
-                             .keeps_results = resolver_keeps_results(r),
-                             .is_maintained = r->is_maintained};
+    const struct typing t = typing_of(r);
     const struct expr written = *x;
 
     sdb__standard_operands(&t, x);
     apply_type_rules(r, t, x);
     sdb__standard_result(&t, x, &written);
+    if (x->kind == EXPR_CALL && x->function)
+        x->function = sdb__function_of_whole_text(x->function, x->list.count);
     if (r->p->status == SDB_OK) sdb__type_note_mixed_member(x);
     if (r->p->status == SDB_INVALID && written.window && written.list.first) {
         *x = written; /* its select has listed the call, so only its argument can go */
@@ -197,7 +193,8 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
 
 void sdb__resolve_strict(struct resolver *r, struct expr *x)
 {
-    if (!resolver_keeps_results(r)) sdb__type_undecided(r->p, x);
+    sdb__param_literal_operands(r->p, x);
+    sdb__type_undecided(r->p, x);
     sdb__type_undecided_decimal(r->p, x);
     sdb__type_member_operands(r->p, x);
     sdb__type_lists_beside_vectors(r->p, x);

@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/types/nested_canonical.h"
 #include "sql-lite-frontend/types/nested_value.h"
 #include "sql-lite-frontend/types/typed_value.h"
+#include "sql-lite-frontend/types/written_time.h"
 
 struct nested_caster {
     struct text_writer out;
@@ -151,6 +152,7 @@ static sdb_status write_cast_value(struct nested_caster *c, struct value v, stru
     }
     if (to.type == STRICT_BLOB) TRY(sdb__blob_unescape(c->arena, &v));
     if (to.type == STRICT_TEXT) TRY(sdb__blob_escape(c->arena, NESTED_BYTES_MAX, &v));
+    if (from.type == STRICT_TEXT) TRY(sdb__written_time_value(c->arena, to, &v));
     TRY(sdb__typed_cast(c->arena, from, to, &v));
     if (range && v.type == VALUE_INT && (v.i < range->min || v.i > range->max))
         return FAIL(SDB_INVALID, "%lld is out of range for %s", (long long)v.i, range->name);

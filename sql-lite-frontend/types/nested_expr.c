@@ -109,7 +109,7 @@ struct strict sdb__member_type_common(struct parse *p, struct strict known,
             known = sdb__member_type_union(p, known, sdb__member_type_of(x), x->at);
     }
     for (size_t i = 0; i < count && known.type == STRICT_INTEGER; i++)
-        if (is_bound_fraction(p, *slots[i])) known = strict_of(STRICT_DECIMAL);
+        if (spells_fraction(p, *slots[i])) known = strict_of(STRICT_DECIMAL);
     return !known.type && has_string ? strict_of(STRICT_TEXT) : known;
 }
 

@@ -5,61 +5,38 @@
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
-/* What is kept as it was bound. A numeric column takes 'true' only once it is a BOOLEAN. */
-enum { KEEPS_ZONE = 1, KEEPS_TEXT = 2, KEEPS_EXCESS = 4, ONLY_NUMERALS = 8 };
-
-static bool is_kept_text(struct parse *p, const struct expr *x, unsigned keeps)
+/* Whether a call that is not yet resolved may return its argument `arg`. */
+static bool returns_argument(const struct expr *call, const struct item *arg, unsigned position)
 {
-    return keeps & KEEPS_TEXT && sdb__param_is_text(p, x) &&
-           (!(keeps & ONLY_NUMERALS) || is_spelled_number(sdb__param_spelled_type(p, x)));
+    if (sdb__words_contain("iif if", call->name)) return position % 2 || !arg->next;
+    if (sdb__words_contain("nullif", call->name))
+        return !position && arg->next && arg->next->expr->kind == EXPR_VALUE;
+    return sdb__words_contain("coalesce ifnull", call->name);
 }
 
-/* What the argument `arg` of a call keeps of `keeps`. The call is not yet resolved. */
-static unsigned argument_keeps(const struct expr *call, const struct item *arg, unsigned position,
-                               unsigned keeps)
+static void keep_zone(struct parse *p, struct expr *x)
 {
-    if (sdb__words_contain("iif if", call->name)) return position % 2 || !arg->next ? keeps : 0;
-    if (!sdb__words_contain("nullif", call->name))
-        return sdb__words_contain("coalesce ifnull", call->name) ? keeps : 0;
-    if (position || !arg->next || arg->next->expr->kind != EXPR_VALUE) return 0;
-    /* Beside a number, text must become one for the comparison, unless no real equals it. */
-    return expr_is_text_literal(arg->next->expr) ? keeps : keeps & ~(unsigned)KEEPS_TEXT;
+    if (sdb__param_is_literal(p, x) && sdb__param_bound_type(p, x) == STRICT_TIMESTAMPTZ)
+        x->is_standard = false;
 }
 
-/* `keeps` applies to `x` itself, and `branch_keeps` to the values that it chooses among. */
-static void keep_bound_values(struct parse *p, struct expr *x, unsigned keeps,
-                              unsigned branch_keeps)
+static void keep_zones_of_branches(struct parse *p, struct expr *x)
 {
+    const bool is_case = x->kind == EXPR_CASE && x->op != OP_AND;
     unsigned position = 0;
 
-    if (sdb__param_is_literal(p, x)) {
-        const unsigned type =
-            keeps & (KEEPS_ZONE | KEEPS_TEXT) ? sdb__param_bound_type(p, x) : STRICT_NONE;
-
-        x->is_output = keeps & KEEPS_EXCESS;
-        if (type ? type == STRICT_TIMESTAMPTZ && keeps & KEEPS_ZONE : is_kept_text(p, x, keeps))
-            x->is_standard = false;
-    } else if (x->kind == EXPR_CASE && x->op != OP_AND) {
-        for (const struct item *i = x->list.first; i; i = i->next)
-            if (position++ % 2) keep_bound_values(p, i->expr, branch_keeps, branch_keeps);
-        if (x->right) keep_bound_values(p, x->right, branch_keeps, branch_keeps);
-    } else if (x->kind == EXPR_CALL && x->name) {
-        for (const struct item *i = x->list.first; i; i = i->next) {
-            const unsigned kept = argument_keeps(x, i, position++, branch_keeps);
-
-            if (kept) keep_bound_values(p, i->expr, kept, kept);
-        }
-    }
+    if (!is_case && (x->kind != EXPR_CALL || !x->name)) return;
+    for (const struct item *i = x->list.first; i; i = i->next, position++)
+        if (is_case ? position % 2 : returns_argument(x, i, position))
+            sdb__type_stored_params(p, i->expr, STRICT_TEXT);
+    if (x->right) sdb__type_stored_params(p, x->right, STRICT_TEXT);
 }
 
 void sdb__type_stored_params(struct parse *p, struct expr *x, enum strict_type type)
 {
-    if (type == STRICT_TEXT)
-        keep_bound_values(p, x, KEEPS_ZONE, KEEPS_ZONE | KEEPS_TEXT);
-    else if (type == STRICT_DECIMAL || type == STRICT_INTEGER)
-        keep_bound_values(p, x, 0, KEEPS_TEXT | ONLY_NUMERALS);
-    else if (type == STRICT_NONE || type == STRICT_ANY || type == STRICT_BLOB)
-        keep_bound_values(p, x, 0, KEEPS_ZONE | KEEPS_EXCESS);
+    if (type == STRICT_TEXT) keep_zone(p, x);
+    if (type == STRICT_TEXT || type == STRICT_NONE || type == STRICT_ANY || type == STRICT_BLOB)
+        keep_zones_of_branches(p, x);
 }
 
 void sdb__type_passed_params(struct parse *p, const struct items *results)
@@ -68,8 +45,7 @@ void sdb__type_passed_params(struct parse *p, const struct items *results)
     const unsigned kind = p->statement->kind;
 
     if (kind != STATEMENT_INSERT && kind != STATEMENT_UPDATE) return;
-    for (const struct item *i = results->first; i; i = i->next)
-        if (sdb__param_is_literal(p, i->expr)) keep_bound_values(p, i->expr, KEEPS_ZONE, 0);
+    for (const struct item *i = results->first; i; i = i->next) keep_zone(p, i->expr);
 }
 
 /* `name` may be NULL, which stands for any. */
@@ -99,12 +75,6 @@ bool sdb__choice_may_be_read(const struct select *core, const struct item *resul
 
 void sdb__type_returned_params(struct parse *p, const struct select *core)
 {
-    unsigned place = 0;
-
-    if (!p->param_types || !p->statement || p->statement->kind != STATEMENT_SELECT ||
-        p->statement->select != core || core->before)
-        return;
-    for (const struct item *i = core->result.first; i; i = i->next)
-        if (!sdb__choice_may_be_read(core, i, place++))
-            keep_bound_values(p, i->expr, 0, KEEPS_EXCESS);
+    (void)p;
+    (void)core;
 }

@@ -67,18 +67,32 @@ static size_t pad_time_literal(const struct value *v, bool allows_period, char *
     return size;
 }
 
-bool sdb__time_literal_read(const struct value *v, struct datetime *out)
+static bool read_instant(const struct value *v, struct timestamp *out)
 {
     char text[LITERAL_PADDED_MAX] = LITERAL_DEFAULTS;
+
+    return v->type == VALUE_TEXT && v->size &&
+           (sdb__timestamp_parse(v->data, v->size, TIMESTAMP_EXACT, out) ||
+            sdb__timestamp_parse(text, pad_time_literal(v, false, text), TIMESTAMP_EXACT, out));
+}
+
+bool sdb__time_literal_read(const struct value *v, struct datetime *out)
+{
     struct timestamp time;
 
     *out = (struct datetime){0};
-    if (v->type != VALUE_TEXT || !v->size) return false;
-    if (!sdb__timestamp_parse(v->data, v->size, TIMESTAMP_EXACT, &time) &&
-        !sdb__timestamp_parse(text, pad_time_literal(v, false, text), TIMESTAMP_EXACT, &time))
-        return false;
+    if (!read_instant(v, &time)) return false;
     *out = (struct datetime){time.seconds, (int32_t)time.nanoseconds};
     return datetime_in_range(*out);
+}
+
+bool sdb__time_literal_has_offset(const struct value *v, struct datetime *out_written)
+{
+    struct timestamp time;
+
+    if (!read_instant(v, &time) || !time.offset_s) return false;
+    *out_written = (struct datetime){time.seconds + time.offset_s, (int32_t)time.nanoseconds};
+    return true;
 }
 
 sdb_status sdb__time_literal_parse(struct arena *arena, bool allows_period, struct value *v)

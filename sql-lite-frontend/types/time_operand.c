@@ -14,7 +14,7 @@
  * A stored TIMESTAMP keeps the trailing zeros of its fraction (TIME_PADDED). It has the collation
  * ORDERED_TIMESTAMP, which ignores them, and so do its keys (schema/time_keys.h).
  *
- * A refusal happens when the operand is evaluated, so a view that has one can still be listed.
+ * A refused literal is a type error. Other operands are refused when they are evaluated.
  */
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
@@ -42,10 +42,11 @@ struct time_conversion {
 
 /* ---- values ------------------------------------------------------------------------------- */
 
-/* Whether the text is whole leading fields of the stored form, like 2024-03 or 2024-02-31. */
-static bool sorts_like_a_time(const uint8_t *text, size_t size)
+bool sdb__text_sorts_like_time(const struct value *v)
 {
     static const char pattern[] = "0000-00-00 00:00:00.000000000";
+    const uint8_t *text = v->data;
+    const size_t size = v->size;
 
     if (size >= sizeof pattern) return false;
     for (size_t i = 0; i < size; i++)
@@ -108,7 +109,7 @@ static sdb_status convert_time(const struct time_conversion *how, struct arena *
     if (how->form == FORM_AS_GIVEN) return is_unsortable_date(v) ? SDB_END : SDB_OK;
     status = sdb__time_literal_parse(arena, how->form == FORM_SERIES, &text);
     if (status == SDB_END && how->refuses != REFUSES_ALL &&
-        (!how->refuses || sorts_like_a_time(text.data, text.size))) {
+        (!how->refuses || sdb__text_sorts_like_time(&text))) {
         *v = text; /* a year as a number would sort before all text */
         return SDB_OK;
     }
@@ -219,11 +220,11 @@ static bool tests_for_placeholder(unsigned op, const struct expr *x)
     return !is_range_operator(op) && x->kind == EXPR_VALUE && sdb__value_is_placeholder(&x->value);
 }
 
-static enum time_refusal refusal_of(const struct typing *t, unsigned op, const struct expr *x)
+static enum time_refusal refusal_of(unsigned op, const struct expr *x)
 {
-    if (t->origin == TYPING_DEFINITION || !sdb__expr_is_constant(x)) return REFUSES_NOTHING;
+    if (!sdb__expr_is_constant(x)) return REFUSES_NOTHING;
     if (is_range_operator(op)) return REFUSES_UNSORTABLE;
-    return x->kind == EXPR_VALUE && t->origin == TYPING_STATEMENT ? REFUSES_ALL : REFUSES_NOTHING;
+    return x->kind == EXPR_VALUE ? REFUSES_ALL : REFUSES_NOTHING;
 }
 
 static enum time_form form_beside(struct strict type)
@@ -237,12 +238,28 @@ void sdb__time_convert(struct parse *p, struct expr **at, struct strict type)
     apply_conversion(p, form_beside(type), REFUSES_NOTHING, at);
 }
 
+/* If `x` is a conversion that was not folded although its operand is a literal, reports why. */
+static void refuse_literal(const struct typing *t, struct expr *x)
+{
+    if (t->p->status != SDB_OK || x->kind != EXPR_CALL || x->function->scalar != call_conversion ||
+        x->list.first->expr->kind != EXPR_VALUE)
+        return;
+    const struct call call = {.arena = t->p->arena, .function = x->function};
+    const struct value *literal = &x->list.first->expr->value;
+    const sdb_status status = call_conversion(&call, &literal, 1, &(struct value){0});
+
+    if (status == SDB_INVALID)
+        sdb__type_refuse(t, x, "%s", sdb_errmsg());
+    else
+        t->p->status = status;
+}
+
 /* Converts *at, which `op` compares with a time of `type`. */
 static void convert_operand(const struct typing *t, struct strict type, unsigned op,
                             struct expr **at)
 {
     const struct expr *x = *at;
-    const enum time_refusal refuses = refusal_of(t, op, x);
+    const enum time_refusal refuses = refusal_of(op, x);
     /* An IN list takes its collation only from the left side. */
     const bool loses_collation = x->strict.flags & ~type.flags & TIME_PADDED;
 
@@ -258,6 +275,7 @@ static void convert_operand(const struct typing *t, struct strict type, unsigned
         apply_conversion(t->p, form_beside(type), refuses, at);
     else if (type.flags & TIME_UNCHECKED && refuses == REFUSES_UNSORTABLE)
         apply_conversion(t->p, FORM_AS_GIVEN, refuses, at);
+    if (x->kind == EXPR_VALUE) refuse_literal(t, *at);
 }
 
 /* Whether it is a literal time that is not written in the stored form. */
@@ -266,7 +284,7 @@ static bool is_irregular_time(struct parse *p, const struct expr *x)
     struct value v = x->value;
     sdb_status status;
 
-    if (x->kind != EXPR_VALUE || v.type != VALUE_TEXT || sorts_like_a_time(v.data, v.size))
+    if (x->kind != EXPR_VALUE || v.type != VALUE_TEXT || sdb__text_sorts_like_time(&v))
         return false;
     status = sdb__time_literal_parse(p->arena, false, &v);
     if (status == SDB_NOMEM) p->status = status;
@@ -286,23 +304,11 @@ static int form_rank(struct expr *x)
     return sdb__expr_is_fixed(x) ? 2 : may_have_index(x) ? 4 : 3;
 }
 
-/* An unchecked DATE column is not converted, and neither is a text column in a definition. */
-static bool is_compared_as_text(const struct typing *t, struct expr *time, const struct expr *other)
+/* An unchecked DATE column is not converted beside a DATE. */
+static bool is_compared_as_text(struct strict time, const struct expr *other)
 {
-    const struct strict type = time->strict;
-
-    if (other->kind != EXPR_COLUMN || strict_is_own(other->strict) || type.flags & TIME_OF_SERIES)
-        return false;
-    if (other->strict.hint) return other->strict.hint == STRICT_DATE && type.type == STRICT_DATE;
-    return t->origin == TYPING_DEFINITION && time->kind == EXPR_COLUMN &&
-           (type.type == STRICT_DATE || type.flags & TIME_PADDED);
-}
-
-/* Stored results and constraints compare a text column with all bytes of a stored timestamp. */
-static void collate_as_bytes(struct parse *p, struct expr **at)
-{
-    *at = sdb__expr_clone(p, &(struct expr){.kind = EXPR_COLLATE, .name = "BINARY", .left = *at,
-                                            .at = (*at)->at, .strict = strict_of(STRICT_ANY)});
+    return other->kind == EXPR_COLUMN && !strict_is_own(other->strict) &&
+           other->strict.hint == STRICT_DATE && time.type == STRICT_DATE;
 }
 
 static void convert_comparison(const struct typing *t, struct expr *x)
@@ -312,10 +318,8 @@ static void convert_comparison(const struct typing *t, struct expr *x)
     struct expr **other = is_mirrored ? &x->left : &x->right;
     const struct strict type = (*time)->strict;
 
-    if (compares_as_is(type, (*other)->strict)) return;
-    if (is_compared_as_text(t, *time, *other)) {
-        if (type.flags & TIME_PADDED) collate_as_bytes(t->p, other);
-    } else if (type.flags & TIME_UNCHECKED && is_irregular_time(t->p, *other)) {
+    if (compares_as_is(type, (*other)->strict) || is_compared_as_text(type, *other)) return;
+    if (type.flags & TIME_UNCHECKED && is_irregular_time(t->p, *other)) {
         /* The column may hold times in the literal's form too, so both sides are converted. */
         apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, time);
         apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, other);

@@ -84,7 +84,7 @@ static struct strict operand_type(const struct expr *x)
 
 static unsigned operand_classes(const struct parse *p, const struct expr *x)
 {
-    const struct strict spelled = strict_of(sdb__expr_spelled_type(p, x));
+    const struct strict spelled = strict_of(sdb__param_spelled_type(p, x));
 
     if (spelled.type == STRICT_TIME) return OF_TIME | OF_INTERVAL;
     if (spelled.type && !strict_is_temporal(spelled)) return OF_NUMBER;

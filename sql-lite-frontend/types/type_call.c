@@ -172,8 +172,7 @@ static void adapt_typed_arguments(const struct typing *t, struct expr *x)
             i->expr = sdb__expr_plain_cast(p, i->expr, AFFINITY_REAL);
         if (type.flags == DECIMAL_COMPUTED && sdb__expr_builds_json(x))
             sdb__expr_coerce(p, &i->expr, strict_of(STRICT_JSON));
-        if (type.type == STRICT_BOOLEAN && !t->has_digit_booleans &&
-            sdb__expr_calls(x, " concat concat_ws "))
+        if (type.type == STRICT_BOOLEAN && sdb__expr_calls(x, " concat concat_ws "))
             sdb__expr_coerce(p, &i->expr, strict_of(STRICT_TEXT));
         if ((type.type == STRICT_TIMESTAMPTZ || type.hint == STRICT_TIMESTAMPTZ) &&
             sdb__expr_calls(x, " date time datetime julianday unixepoch strftime timediff "))
@@ -211,11 +210,11 @@ static void choose_strftime(struct expr *x)
 #define TIME_BUCKET_NAMES " time_bucket time_bucket_gapfill "
 
 /* Only its values tell whether such a bucket is a number, or a time in the form of a series. */
-static void type_untyped_bucket(const struct typing *t, struct expr *x)
+static void type_untyped_bucket(struct expr *x)
 {
     if (strict_is_number(sdb__expr_strong_type(x->list.first->next->expr))) return;
     x->strict.hint = STRICT_TIMESTAMP;
-    if (t->origin != TYPING_DEFINITION) x->strict.flags = TIME_UNCHECKED | TIME_OF_SERIES;
+    x->strict.flags = TIME_UNCHECKED | TIME_OF_SERIES;
 }
 
 /* The bucket of a number is a number, and that of a DATE is a DATE only for an INTERVAL width. */
@@ -227,7 +226,7 @@ static void type_time_bucket(const struct typing *t, struct expr *x)
     struct expr *bucket;
 
     if (!strict_is_datetime(time) && time.type != STRICT_TEXT) {
-        type_untyped_bucket(t, x);
+        type_untyped_bucket(x);
         return;
     }
     x->strict = (struct strict){.type = STRICT_TIMESTAMP, .flags = TIME_OF_SERIES};
@@ -247,8 +246,7 @@ static void type_sqlite_call(const struct typing *t, struct expr *x)
 
     if (sdb__expr_is_choice(x))
         sdb__type_choice(t, x);
-    else if (sdb__expr_calls(x, " first last locf ") ||
-             (t->origin != TYPING_DEFINITION && sdb__expr_calls(x, " likely unlikely likelihood ")))
+    else if (sdb__expr_calls(x, " first last locf likely unlikely likelihood "))
         sdb__expr_set_type(t->p, x, first);
     else if (is_time && sdb__expr_calls(x, " date datetime "))
         x->strict.hint = sdb__expr_calls(x, " date ") ? STRICT_DATE : STRICT_TIMESTAMP;
@@ -307,6 +305,6 @@ void sdb__type_call(const struct typing *t, struct expr *x)
         type_declared_call(t, x);
     else if (typed)
         type_sqlite_call(t, x);
-    else if (t->origin != TYPING_DEFINITION && sdb__expr_calls(x, TIME_BUCKET_NAMES))
-        type_untyped_bucket(t, x);
+    else if (sdb__expr_calls(x, TIME_BUCKET_NAMES))
+        type_untyped_bucket(x);
 }

@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
+#include "sql-lite-frontend/types/written_time.h"
 
 void sdb__type_refuse(const struct typing *t, struct expr *x, const char *format, ...)
 {
@@ -27,6 +28,21 @@ void sdb__type_refuse(const struct typing *t, struct expr *x, const char *format
         *x = *sdb__expr_typed_op(t->p, TYPED_ERROR, strict_of(STRICT_ANY),
                                  sdb__expr_constant(t->p, value_text(message, strlen(message))),
                                  NULL, NULL);
+}
+
+static bool is_no_refusal(void *message, struct expr *x)
+{
+    if (x->kind != EXPR_CALL || x->function != &sdb__typed_ops[TYPED_ERROR]) return true;
+    *(const char **)message = (const char *)x->list.first->expr->value.data;
+    return false;
+}
+
+const char *sdb__expr_refusal(struct expr *x)
+{
+    const char *message = NULL;
+
+    (void)sdb__expr_walk(x, is_no_refusal, (void *)&message);
+    return message;
 }
 
 /* ---- casts -------------------------------------------------------------------------------- */
@@ -52,6 +68,7 @@ static void make_typed_cast(const struct typing *t, struct expr *x, struct stric
         *x = *made;
         return;
     }
+    if (x->is_standard) sdb__written_time_cast(t->p, &made, to);
     made = sdb__expr_typed_op(t->p, x->op == OP_TRY_CAST ? TYPED_TRY_CAST : TYPED_CAST, to, made,
                               sdb__expr_constant(t->p, value_int(typed_cast_code(from, to))), NULL);
     if (to.type < STRICT_BLOB) made = sdb__expr_plain_cast(t->p, made, sdb__strict_affinity(to));
@@ -95,9 +112,6 @@ void sdb__type_cast(const struct typing *t, struct expr *x)
     } else if (sdb__expr_walk(x->left, is_untyped_node, NULL)) {
         return;
     } else if (sdb__cast_target(x, &to)) {
-        if (t->has_digit_booleans && x->left->strict.type == STRICT_BOOLEAN &&
-            to.type == STRICT_TEXT)
-            return;
         if (strict_is_own(to) || !plain_cast_suffices(x->left->strict, x, to))
             make_typed_cast(t, x, to);
     } else if (x->left->strict.type == STRICT_INTERVAL && x->affinity >= AFFINITY_NUMERIC) {

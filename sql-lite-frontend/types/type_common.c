@@ -132,7 +132,7 @@ struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots
         sdb__type_plain_param(p, slots[i], type);
     }
     if (p->status != SDB_OK) return strict_of(STRICT_NONE);
-    converts = compares && has_own && t->origin != TYPING_DEFINITION;
+    converts = compares && has_own;
     if (type.type == STRICT_DECIMAL) {
         type = common_number_type(p, slots, count);
     } else if (strict_is_datetime(type)) {
@@ -177,14 +177,49 @@ bool sdb__choice_returns(const struct expr *x, unsigned position)
     return position < expr_arg_count(x) && (position != 1 || !x->function->window);
 }
 
+struct expr ***sdb__chosen_slots(struct parse *p, struct expr *x, size_t *out_count)
+{
+    struct expr ***slots = NULL;
+    unsigned position = 0;
+
+    *out_count = 0;
+    if (sdb__expr_is_choice(x))
+        slots = (struct expr ***)sdb__parse_array(p, x->list.count + 1, sizeof *slots);
+    if (!slots) return NULL;
+    for (struct item *i = x->list.first; i; i = i->next)
+        if (sdb__choice_returns(x, position++)) slots[(*out_count)++] = &i->expr;
+    if (x->right) slots[(*out_count)++] = &x->right;
+    return slots;
+}
+
+struct expr ***sdb__compared_slots(struct parse *p, struct expr *x, size_t *out_count)
+{
+    const bool is_pair = x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_IS_NOT;
+    const bool has_results = sdb__expr_is_choice(x);
+    struct expr ***slots = NULL;
+
+    *out_count = 0;
+    if (is_pair || (x->left && (x->kind == EXPR_IN || x->kind == EXPR_CASE)))
+        slots = (struct expr ***)sdb__parse_array(p, x->list.count + 2, sizeof *slots);
+    if (!slots) return NULL;
+    slots[(*out_count)++] = &x->left;
+    if (is_pair) slots[(*out_count)++] = &x->right;
+    for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
+        slots[(*out_count)++] = &i->expr;
+    return slots;
+}
+
 static void convert_ordered(struct parse *p, struct strict type, struct expr **at)
 {
+    struct value v;
+
     if (expr_is_null_literal(*at)) return;
     if ((*at)->strict.type == STRICT_JSON && type.type != STRICT_JSON)
         sdb__operand_read_json(p, at);
     if (type.type == STRICT_TIME || type.type == STRICT_INTERVAL)
         sdb__expr_coerce(p, at, type);
-    else if ((*at)->kind != EXPR_VALUE || !strict_is_datetime(type))
+    else if ((*at)->kind != EXPR_VALUE || !strict_is_datetime(type) ||
+             !sdb__literal_converts(p, *at, type, &v))
         sdb__operand_convert(p, at, type, OPERAND_REFUSED);
 }
 
@@ -196,12 +231,12 @@ static void unify_ordered(const struct typing *t, struct expr **const *slots, si
     for (size_t i = 0; i < count && !all.type; i++)
         if (strict_is_own((*slots[i])->strict)) all = (*slots[i])->strict;
     if (sdb__nested_unify(t->p, slots, count, &all)) return;
-    if (!all.type || all.flags & TYPE_UNCERTAIN || t->origin == TYPING_DEFINITION) return;
+    if (!all.type || all.flags & TYPE_UNCERTAIN) return;
     for (size_t i = 0; i < count; i++) {
         struct strict common;
 
         sdb__type_promote(t, *slots[i], all);
-        if (sdb__param_is_literal(t->p, *slots[i])) sdb__type_plain_param(t->p, slots[i], all);
+        sdb__type_plain_param(t->p, slots[i], all);
         if (sdb__type_relate(all, sdb__expr_type(*slots[i]), &common) == TYPES_UNRELATED) {
             if (!sdb__operand_is_lowest_bound(*slots[i]))
                 sdb__type_refuse_comparison(t, all, slots[i]);
@@ -215,12 +250,11 @@ static void unify_ordered(const struct typing *t, struct expr **const *slots, si
 }
 
 /* Whether it is a nullif() that compares a typed value with text or an untyped value, as *out. */
-static bool is_nullif_by_value(const struct typing *t, const struct expr *x, struct strict *out)
+static bool is_nullif_by_value(const struct expr *x, struct strict *out)
 {
     const struct expr *first, *second;
 
-    if (t->origin == TYPING_DEFINITION || !x->list.first || !sdb__expr_calls(x, " nullif "))
-        return false;
+    if (!x->list.first || !sdb__expr_calls(x, " nullif ")) return false;
     first = x->list.first->expr;
     second = x->list.last->expr;
     if ((!strict_is_own(first->strict) && !strict_is_own(second->strict)) ||
@@ -236,21 +270,17 @@ void sdb__type_choice(const struct typing *t, struct expr *x)
     bool has_typed = expr_is_typed(x->right);
     struct strict first, type;
     struct expr ***slots;
-    unsigned position = 0;
-    size_t count = 0;
+    size_t count;
 
     for (struct item *i = x->list.first; i; i = i->next) has_typed |= expr_is_typed(i->expr);
     if (!has_typed || t->p->status != SDB_OK) return;
-    if (is_nullif_by_value(t, x, &type)) {
+    if (is_nullif_by_value(x, &type)) {
         sdb__operand_nullif(t->p, x, strict_is_integer(type) && type.type != STRICT_BOOLEAN
                                          ? strict_of(STRICT_DECIMAL) : type);
         return;
     }
-    slots = (struct expr ***)sdb__parse_array(t->p, x->list.count + 1, sizeof *slots);
+    slots = sdb__chosen_slots(t->p, x, &count);
     if (!slots) return;
-    for (struct item *i = x->list.first; i; i = i->next)
-        if (sdb__choice_returns(x, position++)) slots[count++] = &i->expr;
-    if (x->right) slots[count++] = &x->right;
     if (count > 1 && sdb__expr_calls(x, " min max least greatest ")) unify_ordered(t, slots, count);
     first = (*slots[0])->strict;
     type = count == 1 ? first : sdb__type_unify(t, slots, count, compares);

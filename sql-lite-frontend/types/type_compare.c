@@ -90,9 +90,13 @@ static void meet_literal(const struct comparison *c, struct strict type, struct 
     if (sdb__literal_converts(t->p, *at, plain, &v)) {
         *at = sdb__expr_constant(t->p, v);
         (*at)->strict = strict_of(STRICT_ANY);
-    } else if (t->origin == TYPING_STATEMENT && !(type.flags & TYPE_UNCERTAIN) &&
-               t->p->status == SDB_OK && !is_placeholder) {
-        t->p->status = sdb__typed_cast(t->p->arena, strict_of(STRICT_NONE), plain, &v);
+    } else if (!(type.flags & TYPE_UNCERTAIN) && t->p->status == SDB_OK && !is_placeholder) {
+        const sdb_status status = sdb__typed_cast(t->p->arena, strict_of(STRICT_NONE), plain, &v);
+
+        if (status == SDB_INVALID)
+            sdb__type_refuse(t, *at = sdb__expr_clone(t->p, *at), "%s", sdb_errmsg());
+        else
+            t->p->status = status;
     }
 }
 
@@ -168,7 +172,7 @@ static bool is_not_column(void *context, struct expr *x)
 /* An integer column stays bare for its indexes, and its affinity would round a long decimal. */
 static void meet_integer(const struct comparison *c, struct expr **at, const struct expr *other)
 {
-    if (c->t->origin != TYPING_DEFINITION && (*at)->strict.type == STRICT_DECIMAL &&
+    if ((*at)->strict.type == STRICT_DECIMAL &&
         strict_is_integer(other->strict) && !(other->strict.flags & TYPE_UNCERTAIN) &&
         sdb__expr_affinity(other) >= AFFINITY_NUMERIC && sdb__expr_walk(*at, is_not_column, NULL))
         sdb__operand_for_integer(c->t->p, at, true);
@@ -180,7 +184,7 @@ static void meet_json(const struct comparison *c, struct expr **at, struct expr 
     struct parse *p = c->t->p;
     struct strict type;
 
-    if ((*at)->strict.type != STRICT_JSON || c->t->origin == TYPING_DEFINITION) return;
+    if ((*at)->strict.type != STRICT_JSON) return;
     sdb__type_param(p, *other);
     if (c->orders) sdb__type_plain_param(p, other, strict_of(STRICT_DECIMAL));
     type = sdb__expr_type(*other);
@@ -226,7 +230,7 @@ static void meet_type(const struct comparison *c, struct strict type, struct exp
         sdb__expr_coerce(p, at, type);
     } else if ((*at)->kind == EXPR_VALUE) {
         meet_literal(c, type, at);
-    } else if (is_unknown && (t->origin != TYPING_DEFINITION || (*at)->kind != EXPR_COLUMN)) {
+    } else if (is_unknown) {
         sdb__operand_convert(p, at, type, check_of(c));
     }
 }
@@ -296,10 +300,7 @@ static void meet_listed(const struct comparison *c, struct expr *x)
         meet_type(c, x->left->strict, &i->expr);
 }
 
-/*
- * `stop - start` beside a number. Only 0 needs no unit. With any other number, a stored definition
- * such as CHECK (stop - start < 5) keeps SQLite's subtraction.
- */
+/* `stop - start` beside a number. Only 0 needs no unit. */
 static void meet_difference(const struct typing *t, struct expr **at, struct expr **other)
 {
     static const char no_time[] = "00:00:00";
@@ -310,11 +311,6 @@ static void meet_difference(const struct typing *t, struct expr **at, struct exp
     if (x->kind != EXPR_CALL || x->function != &sdb__typed_ops[TYPED_TIME_DIFF]) return;
     if ((*other)->kind == EXPR_VALUE && (*other)->value.type == VALUE_INT && !(*other)->value.i)
         *other = sdb__expr_constant(t->p, value_text(no_time, sizeof no_time - 1));
-    else if (t->origin == TYPING_DEFINITION)
-        *at = sdb__expr_clone(t->p, &(struct expr){.kind = EXPR_BINARY, .op = OP_SUB, .at = x->at,
-                                                   .left = x->list.first->expr,
-                                                   .right = x->list.last->expr,
-                                                   .strict = strict_of(STRICT_ANY)});
 }
 
 bool sdb__comparison_orders(const struct expr *x)
@@ -326,7 +322,7 @@ bool sdb__comparison_orders(const struct expr *x)
 
 void sdb__type_comparison(const struct typing *t, struct expr *x)
 {
-    const struct comparison c = {t, sdb__comparison_orders(x) && t->origin != TYPING_DEFINITION};
+    const struct comparison c = {t, sdb__comparison_orders(x)};
     unsigned column = 0;
 
     if (x->kind == EXPR_BINARY) {

@@ -3,6 +3,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/decimal_math.h"
+#include "sql-lite-frontend/types/param_literal.h"
 #include "sql-lite-frontend/types/type_vector.h"
 #include "sql-lite-frontend/types/typed_value.h"
 #include "sql-lite-frontend/types/typing.h"
@@ -84,8 +85,10 @@ void sdb__column_set_type(struct select *last, unsigned column, struct strict ty
 static struct strict unify_column(const struct typing *t, const struct column_walk *walk,
                                   bool compares)
 {
-    const struct strict type = sdb__type_unify(t, walk->slots, walk->count, compares);
     struct plain_type all = {0};
+
+    sdb__param_literal_column(t->p, walk->slots, walk->count);
+    const struct strict type = sdb__type_unify(t, walk->slots, walk->count, compares);
 
     for (size_t i = 0; i < walk->count && t->p->status == SDB_OK; i++)
         if ((*walk->slots[i])->strict.flags & TYPE_DOMAINS)

@@ -53,9 +53,20 @@ static bool has_marked_operand(const struct expr *x)
     return false;
 }
 
-void sdb__type_division(const struct typing *t, struct expr *x, const struct select *core)
+/* A stored result cannot follow the rule: adding a typed column to its table would change it. */
+static void divide_in_reals(const struct typing *t, struct expr *x, bool is_definition)
 {
-    if (t->p->status != SDB_OK || t->origin == TYPING_DEFINITION) return;
+    if (is_definition)
+        sdb__type_refuse(t, x, "in a table or index, CAST(n AS DECIMAL) does not keep the fraction "
+                         "of a division; write n::DECIMAL or CAST(n AS REAL)");
+    else
+        x->left = sdb__expr_plain_cast(t->p, x->left, AFFINITY_REAL);
+}
+
+void sdb__type_division(const struct typing *t, struct expr *x, const struct select *core,
+                        bool is_definition)
+{
+    if (t->p->status != SDB_OK) return;
     if (x->kind == EXPR_SELECT) {
         x->keeps_fraction = (unsigned)x->column < x->select->column_count &&
                             x->select->columns[x->column].keeps_fraction;
@@ -63,7 +74,7 @@ void sdb__type_division(const struct typing *t, struct expr *x, const struct sel
         x->keeps_fraction = is_decimal_cast(x, core);
     } else if (has_marked_operand(x)) {
         if (x->op == OP_DIV && !expr_is_typed(x->left) && !expr_is_typed(x->right))
-            x->left = sdb__expr_plain_cast(t->p, x->left, AFFINITY_REAL);
+            divide_in_reals(t, x, is_definition);
         else
             x->keeps_fraction = expr_is_arithmetic(x) || sdb__expr_is_choice(x) ||
                                 sdb__expr_calls(x, " sum abs ");

@@ -80,12 +80,19 @@ static bool has_name(const char *names, const char *name)
     return false;
 }
 
+bool sdb__call_is_builtin(const struct expr *x)
+{
+    const struct function *f = x->function;
+    const struct function *builtin =
+        sdb__function_find(NULL, f->name, expr_arg_count(x), &(bool){false});
+
+    return f == builtin || (builtin && f->scalar && f->scalar == builtin->scalar);
+}
+
 bool sdb__expr_calls(const struct expr *x, const char *names)
 {
-    bool exists;
-
     return x->kind == EXPR_CALL && x->function && has_name(names, x->function->name) &&
-           x->function == sdb__function_find(NULL, x->function->name, expr_arg_count(x), &exists);
+           sdb__call_is_builtin(x);
 }
 
 static struct strict weak_type(unsigned type, unsigned flags)
@@ -209,11 +216,9 @@ static struct strict fixed_type_of(const char *name)
 static struct strict type_of_plain_call(const struct expr *x)
 {
     const struct function *f = x->function;
-    bool exists;
 
     if (sdb__expr_is_choice(x)) return type_of_choice(x);
-    if (!f || f != sdb__function_find(NULL, f->name, expr_arg_count(x), &exists))
-        return strict_of(STRICT_NONE);
+    if (!f || !sdb__call_is_builtin(x)) return strict_of(STRICT_NONE);
     if (has_name(" sum abs ", f->name)) return type_of_arithmetic(x->list.first->expr, NULL);
     if (has_name(" floor ceil ceiling trunc ", f->name))
         return stored_type(type_of_arithmetic(x->list.first->expr, NULL));

@@ -151,16 +151,11 @@ static void type_call_of_nested(struct parse *p, struct expr *x)
 /* A comparison, IN with a list, or the tests of a CASE with an operand. */
 static void unify_compared(struct parse *p, struct expr *x)
 {
-    struct expr ***slots = (struct expr ***)sdb__parse_array(p, x->list.count + 2, sizeof *slots);
-    const bool has_results = sdb__expr_is_choice(x);
+    size_t count;
+    struct expr ***slots = sdb__compared_slots(p, x, &count);
     struct strict type;
-    size_t count = 0;
 
     if (!slots) return;
-    slots[count++] = &x->left;
-    if (x->kind == EXPR_BINARY) slots[count++] = &x->right;
-    for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
-        slots[count++] = &i->expr;
     (void)unify_with_nested(p, slots, count, true, &type);
 }
 
@@ -202,9 +197,7 @@ static void type_nested_operator(const struct typing *t, struct expr *x, struct 
 
     if (x->kind == EXPR_IN || x->kind == EXPR_CASE || (x->op >= OP_EQ && x->op <= OP_IS_NOT)) {
         if (x->left) unify_compared(p, x);
-    } else if (appends_element(x) &&
-               typing_corrects(t, "|| would join a list and a value as text; to append, use "
-                                  "list_append()")) {
+    } else if (appends_element(x) && t->origin != TYPING_DEFINITION) {
         sdb__type_refuse(t, x, "|| does not append to a list; use list_append(), or cast the list "
                          "to TEXT");
     } else if (x->op == OP_CONCAT && expr_is_text_literal(x->right) && !x->is_standard) {

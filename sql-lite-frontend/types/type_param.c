@@ -149,14 +149,6 @@ void sdb__type_defer_error(struct parse *p, struct expr *x)
     *x = (struct expr){.kind = EXPR_VALUE, .value = value_null(), .at = x->at};
 }
 
-static bool use_bound_excess(struct param_type *param, enum value_excess excess)
-{
-    if (!param || use_bound_type(param)) return false;
-    param->plan_needs_excess = true;
-    param->planned_excess = (uint8_t)sdb__value_excess(param->value);
-    return param->planned_excess == excess;
-}
-
 static enum strict_type use_bound_spelling(struct param_type *param)
 {
     param->plan_needs_spelling = true;
@@ -164,24 +156,20 @@ static enum strict_type use_bound_spelling(struct param_type *param)
     return (enum strict_type)param->planned_spelling;
 }
 
-bool sdb__param_has(struct parse *p, const struct expr *x, enum value_excess excess)
+struct param_type *sdb__param_without_type(struct parse *p, const struct expr *x)
 {
-    return use_bound_excess(find_literal_param(p, x), excess);
+    struct param_type *param = find_param(p, x);
+
+    return param && !use_bound_type(param) && !x->strict.type ? param : NULL;
 }
 
-static bool needs_decimal(struct param_type *param)
+bool sdb__params_spell_fraction(struct parse *p)
 {
-    if (!use_bound_excess(param, EXCESS_DIGITS)) return false;
-    const enum strict_type spelled = use_bound_spelling(param);
+    for (int i = 0; p->param_types && i < p->params; i++) {
+        const enum strict_type spelled = use_bound_spelling(&p->param_types[i]);
 
-    return spelled == STRICT_DECIMAL || spelled == STRICT_REAL;
-}
-
-bool sdb__params_need_decimal(struct parse *p, const struct expr *x)
-{
-    if (x) return needs_decimal(find_param(p, x));
-    for (int i = 0; p->param_types && i < p->params; i++)
-        if (needs_decimal(&p->param_types[i])) return true;
+        if (spelled == STRICT_DECIMAL || spelled == STRICT_REAL) return true;
+    }
     return false;
 }
 
@@ -291,13 +279,8 @@ void sdb__type_plain_param(struct parse *p, struct expr **at, struct strict type
                                     ? sdb__decimal_type_for(strict_of(STRICT_INTEGER))
                                     : strict_of(STRICT_DECIMAL));
     } else if (storage == VALUE_TEXT) {
-        const struct strict spelled = strict_of(sdb__expr_spelled_type(p, *at));
+        const struct strict spelled = strict_of(sdb__param_spelled_type(p, *at));
 
-        /* A write keeps the zone. A query returns the same instant, as it does for a literal. */
-        if (spelled.type == STRICT_TIMESTAMP && type.type != STRICT_TIMESTAMPTZ &&
-            (*at)->is_output && p->statement->kind != STATEMENT_SELECT &&
-            sdb__param_has(p, *at, EXCESS_ZONE))
-            return;
         if (strict_is_datetime(type) && strict_is_datetime(spelled))
             sdb__expr_coerce(p, at, spelled);
         else if (strict_is_own(type) && type.type != STRICT_JSON && !strict_is_nested(type) &&

@@ -34,8 +34,8 @@ struct param_type {
     uint8_t planned_spelling;  /* what sdb__spelled_type returned for it */
     uint8_t storages_needed;   /* the plan tells these classes from all others: 1 << value_type */
     bool plan_needs_type, plan_needs_spelling, plan_needs_places;
-    bool plan_needs_excess;
-    uint8_t planned_excess;    /* what sdb__value_excess returned for it */
+    uint16_t unusual_classes;  /* of the values that need a plan of their own (param_literal.h) */
+    struct value literal;      /* the value that has such a plan, in its arena; or NULL */
     bool is_unbound;           /* the plan is the first, which is made before anything is bound */
     bool plan_is_incomplete;   /* see sdb__type_defer_error */
 };
@@ -43,9 +43,8 @@ struct param_type {
 /* The type that a text spells, or STRICT_TEXT. Any other value has STRICT_NONE. */
 enum strict_type sdb__spelled_type(const struct value *v);
 
-/* What a value has that a real, or a TIMESTAMP, would lose. Text counts as what it spells. */
-enum value_excess { EXCESS_NONE, EXCESS_DIGITS, EXCESS_ZONE };
-enum value_excess sdb__value_excess(const struct value *v);
+/* For a parameter with unusual classes: whether its plan serves the value that is bound. */
+bool sdb__param_fits_plan(const struct param_type *param);
 
 static inline bool is_spelled_number(enum strict_type spelled)
 {
@@ -55,7 +54,7 @@ static inline bool is_spelled_number(enum strict_type spelled)
 /* Whether a new value of the same type may need another plan. */
 static inline bool param_type_depends_on_value(const struct param_type *param)
 {
-    return param->plan_is_incomplete || param->plan_needs_excess || param->plan_needs_spelling;
+    return param->plan_is_incomplete || param->unusual_classes || param->plan_needs_spelling;
 }
 
 static inline bool param_type_has_changed(const struct param_type *param)
@@ -68,7 +67,7 @@ static inline bool param_type_has_changed(const struct param_type *param)
            (param->plan_needs_places && bound->places != planned->places) ||
            (bound->storage != planned->storage &&
             param->storages_needed & (1U << bound->storage | 1U << planned->storage)) ||
-           (param->plan_needs_excess && sdb__value_excess(param->value) != param->planned_excess) ||
+           (param->unusual_classes && !sdb__param_fits_plan(param)) ||
            (param->plan_needs_spelling &&
             sdb__spelled_type(param->value) != param->planned_spelling);
 }
@@ -85,10 +84,10 @@ void sdb__type_param_storage(struct parse *p, struct expr *x);
 void sdb__type_param_as_literal(struct parse *p, struct expr *x);
 /* Whether `x` is a parameter that is bound to text. Other values do not change the plan. */
 bool sdb__param_is_text(struct parse *p, const struct expr *x);
-/* Whether `x` is a parameter without a type whose value has that excess. */
-bool sdb__param_has(struct parse *p, const struct expr *x, enum value_excess excess);
-/* Whether `x`, or any parameter if it is NULL, spells a number that no integer or real holds. */
-bool sdb__params_need_decimal(struct parse *p, const struct expr *x);
+/* The state of `x` if it is a parameter that is bound without a type; otherwise NULL. */
+struct param_type *sdb__param_without_type(struct parse *p, const struct expr *x);
+/* Whether any parameter is bound to text such as '9.99'. */
+bool sdb__params_spell_fraction(struct parse *p);
 /* sdb__param_is_text for NULL. The first plan gets false, and the first step plans again. */
 bool sdb__param_is_null(struct parse *p, const struct expr *x);
 /* Types a parameter that is assigned to a TEXT column. Rows with NULL do not change the plan. */
@@ -106,10 +105,7 @@ enum strict_type sdb__expr_spelled_type(const struct parse *p, const struct expr
 void sdb__type_nested_param(struct parse *p, struct expr *x);
 /* The same for a vector, which also may be a branch of a CASE or coalesce(). */
 void sdb__type_vector_param(struct parse *p, struct expr *x);
-/*
- * Beside a value of `type` in a CASE or a compound, a plain number or NULL takes that type. In the
- * standard dialect, so does text that spells one.
- */
+/* Beside `type` in a CASE or a compound, NULL, a number, or text that spells one takes it. */
 void sdb__type_plain_param(struct parse *p, struct expr **at, struct strict type);
 /* Gives their types to the parameters among the operands of `x`, where that matters. */
 void sdb__type_param_operands(const struct typing *t, struct expr *x);

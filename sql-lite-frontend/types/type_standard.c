@@ -12,15 +12,16 @@
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
-#include "sql-lite-frontend/types/bound_numbers.h"
+#include "sql-lite-frontend/types/param_literal.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/types/type_text_number.h"
 #include "sql-lite-frontend/types/type_vector.h"
+#include "sql-lite-frontend/types/written_time.h"
 
 /* ---- exact literals ----------------------------------------------------------------------- */
 
-static bool is_decimal_literal(const struct expr *x)
+bool sdb__expr_is_decimal_literal(const struct expr *x)
 {
     while (x->kind == EXPR_UNARY && (x->op == OP_NEGATE || x->op == OP_PLUS)) x = x->left;
     return x->kind == EXPR_VALUE && x->value.type == VALUE_REAL && x->is_standard && x->spelling &&
@@ -31,14 +32,14 @@ static bool is_exact_number(const struct expr *x)
 {
     const struct strict type = sdb__expr_type(x);
 
-    return is_decimal_literal(x) || expr_is_null_literal(x) ||
+    return sdb__expr_is_decimal_literal(x) || expr_is_null_literal(x) ||
            ((strict_is_integer(type) || type.type == STRICT_DECIMAL) &&
             !(type.flags & TYPE_UNCERTAIN));
 }
 
 static void make_literal_exact(struct parse *p, struct expr *x)
 {
-    if (!is_decimal_literal(x)) return;
+    if (!sdb__expr_is_decimal_literal(x)) return;
     sdb__type_promote(&(struct typing){.p = p}, x, strict_of(STRICT_DECIMAL));
     /* A receiver without types then gets a number, not text. */
     if (x->strict.type == STRICT_DECIMAL) x->strict.flags = DECIMAL_COMPUTED;
@@ -62,41 +63,37 @@ static void strengthen_integer(struct parse *p, struct expr **at)
 }
 
 /*
- * Text beside numbers makes them text in a compound, and becomes a number everywhere else. A choice
- * with a parameter, such as coalesce(n, ?), is left alone unless its text is known to convert.
+ * Text beside numbers makes them text in a compound, and becomes a number everywhere else. Text
+ * with a fraction makes integers decimals, so that it is not rounded.
  */
 static struct strict unify_plain_types(const struct typing *t, struct expr **const *slots,
-                                       size_t count, enum meeting meeting)
+                                       size_t count, bool is_compound)
 {
     struct parse *p = t->p;
-    const bool is_compound = meeting == IN_COMPOUND;
     const unsigned numbers = 1U << STRICT_INTEGER | 1U << STRICT_REAL, text = 1U << STRICT_TEXT;
     unsigned seen = 0;
-    bool is_exact = true, has_param = false;
+    bool is_exact = true;
     struct strict type;
 
-    for (size_t i = 0; i < count; i++) {
-        if ((*slots[i])->kind != EXPR_PARAM) continue;
-        has_param = true;
+    sdb__written_time_literals(p, slots, count);
+    for (size_t i = 0; i < count; i++)
         if (sdb__param_is_literal(p, *slots[i]))
             sdb__type_plain_param(p, slots[i], strict_of(STRICT_NONE));
-    }
     for (size_t i = 0; i < count; i++) is_exact = is_exact && is_exact_number(*slots[i]);
     for (size_t i = 0; i < count; i++) {
         if (is_exact) make_literal_exact(p, *slots[i]);
         if (!expr_is_null_literal(*slots[i])) seen |= 1U << certain_type(*slots[i]);
     }
-    for (size_t i = 0; i < count && seen & 1U << STRICT_DECIMAL; i++) /* none is a stored result */
-        if (is_compound || sdb__expr_has_param(*slots[i])) strengthen_integer(p, slots[i]);
+    for (size_t i = 0; i < count && seen & 1U << STRICT_DECIMAL; i++)
+        strengthen_integer(p, slots[i]);
     if (!(seen & (seen - 1))) return strict_of(STRICT_NONE);
     if (is_compound && seen & text) seen &= ~(1U << STRICT_DECIMAL | 1U << STRICT_BOOLEAN);
     if (seen & ~(numbers | text)) return strict_of(STRICT_NONE);
-    for (size_t i = 0; i < count && has_param && meeting >= IN_CHOICE; i++)
-        if (certain_type(*slots[i]) == STRICT_TEXT && !spells_number(p, *slots[i]))
-            return strict_of(STRICT_NONE);
     type = strict_of(is_compound && seen & text  ? STRICT_TEXT
                      : seen & 1U << STRICT_REAL ? STRICT_REAL : STRICT_INTEGER);
-    if (type.type != STRICT_TEXT) type = sdb__bound_numbers_meet(p, slots, count, type, meeting);
+    for (size_t i = 0; i < count && type.type == STRICT_INTEGER; i++)
+        if (sdb__text_may_spell_fraction(p, *slots[i]))
+            type = (struct strict){.type = STRICT_DECIMAL, .flags = DECIMAL_COMPUTED};
     for (size_t i = 0; i < count; i++) sdb__expr_coerce(p, slots[i], type);
     return type;
 }
@@ -110,9 +107,10 @@ void sdb__standard_columns(const struct typing *t, struct select *last)
         struct expr ***slots = sdb__column_slots(p, last, column, &count);
         struct strict type;
 
+        sdb__param_literal_column(p, slots, count);
         for (size_t i = 0; i < count && !last->is_stored; i++)
             sdb__type_param_as_literal(p, *slots[i]);
-        type = unify_plain_types(t, slots, count, last->before ? IN_COMPOUND : IN_CHOICE);
+        type = unify_plain_types(t, slots, count, last->before != NULL);
         if (type.type) sdb__column_set_type(last, column, type);
     }
 }
@@ -145,8 +143,8 @@ static void convert_text_branches(const struct typing *t, struct expr **const *s
 
     for (size_t i = 0; i < count; i++)
         if (!expr_is_text_literal(*slots[i]) && !is_bare_null(*slots[i]))
-            seen |= 1U << (is_decimal_literal(*slots[i]) ? STRICT_DECIMAL
-                                                         : certain_type(*slots[i]));
+            seen |= 1U << (sdb__expr_is_decimal_literal(*slots[i]) ? STRICT_DECIMAL
+                                                                   : certain_type(*slots[i]));
     type = strict_of(seen == 1U << STRICT_BOOLEAN ? STRICT_BOOLEAN : STRICT_DECIMAL);
     if ((seen & ~(1U << STRICT_INTEGER)) != 1U << type.type) return;
     for (size_t i = 0; i < count; i++)
@@ -161,21 +159,11 @@ static void convert_text_branches(const struct typing *t, struct expr **const *s
 
 static void unify_branches(const struct typing *t, struct expr *x)
 {
-    struct parse *p = t->p;
-    struct expr ***slots = (struct expr ***)sdb__parse_array(p, x->list.count + 1, sizeof *slots);
-    unsigned position = 0;
-    size_t count = 0;
+    size_t count;
+    struct expr ***slots = sdb__chosen_slots(t->p, x, &count);
 
-    if (!slots) return;
-    for (struct item *i = x->list.first; i; i = i->next)
-        if (sdb__choice_returns(x, position++)) slots[count++] = &i->expr;
-    if (x->right) slots[count++] = &x->right;
     convert_text_branches(t, slots, count);
-    (void)unify_plain_types(t, slots, count,
-                            sdb__expr_calls(x, " least greatest ")    ? IN_ORDERING
-                            : sdb__expr_calls(x, " coalesce ifnull ") ? IN_PREFERENCE
-                            : sdb__expr_calls(x, " nullif ")          ? IN_NULLIF
-                                                                      : IN_CHOICE);
+    (void)unify_plain_types(t, slots, count, false);
 }
 
 /* ---- comparisons -------------------------------------------------------------------------- */
@@ -185,7 +173,7 @@ static void keep_all_digits(struct parse *p, struct expr **at)
 {
     const struct expr *x = *at;
 
-    if (!is_decimal_literal(x)) return;
+    if (!sdb__expr_is_decimal_literal(x)) return;
     while (x->left) x = x->left;
     if (strlen(x->spelling) > REAL_EXACT_DIGITS) make_literal_exact(p, *at);
 }
@@ -195,7 +183,10 @@ static void convert_compared(const struct typing *t, struct expr *x)
     struct parse *p = t->p;
     const bool has_results = sdb__expr_is_choice(x);
     unsigned column = 0;
+    size_t count;
+    struct expr ***slots = sdb__compared_slots(p, x, &count);
 
+    sdb__written_time_literals(p, slots, count);
     if (x->kind == EXPR_BINARY) {
         if (is_exact_number(x->left) && is_exact_number(x->right)) {
             keep_all_digits(p, &x->left);
@@ -238,15 +229,6 @@ static sdb_status try_unescape_blob(const struct call *call, const struct value 
     return status == SDB_INVALID ? SDB_OK : status;
 }
 
-/* Programs also bind text that is not meant as escapes, such as JSON, for its bytes. */
-static sdb_status unescape_bound_blob(const struct call *call, const struct value *const *args,
-                                      unsigned count, struct value *out)
-{
-    TRY(try_unescape_blob(call, args, count, out));
-    if (out->type == VALUE_NULL) *out = *args[0];
-    return SDB_OK;
-}
-
 static sdb_status escape_blob(const struct call *call, const struct value *const *args,
                               unsigned count, struct value *out)
 {
@@ -264,12 +246,9 @@ static void convert_escapes(struct parse *p, struct expr **at, struct strict to,
     static const struct function try = {.name = "TRY_UNESCAPE_BLOB", 1, 1, PURE, try_unescape_blob};
     static const struct function unescape = {.name = "UNESCAPE_BLOB", 1, 1, PURE, unescape_blob};
     static const struct function escape = {.name = "ESCAPE_BLOB", 1, 1, PURE, escape_blob};
-    static const struct function bound = {.name = "UNESCAPE", 1, 1, PURE, unescape_bound_blob};
     const unsigned from = certain_type(*at);
 
-    if (to.type == STRICT_BLOB && sdb__param_is_text(p, *at))
-        *at = sdb__expr_internal_call(p, &bound, *at, strict_of(STRICT_ANY));
-    else if (from == STRICT_TEXT && to.type == STRICT_BLOB)
+    if (to.type == STRICT_BLOB && (from == STRICT_TEXT || sdb__param_is_text(p, *at)))
         *at = sdb__expr_internal_call(p, may_fail ? &unescape : &try, *at, strict_of(STRICT_BLOB));
     else if (from == STRICT_BLOB && to.type == STRICT_TEXT && (*at)->kind != EXPR_VALUE)
         *at = sdb__expr_internal_call(p, &escape, *at, strict_of(STRICT_ANY));
@@ -320,7 +299,7 @@ static void keep_digits_in_text(struct parse *p, struct expr **at)
 /* The operator reads any text that is a number. An integer also gives the result its type. */
 static void read_integer_text(struct parse *p, struct expr **at, const struct expr *other)
 {
-    if (sdb__expr_is_plain_number(other) && !is_decimal_literal(other) &&
+    if (sdb__expr_is_plain_number(other) && !sdb__expr_is_decimal_literal(other) &&
         sdb__expr_spelled_type(p, *at) == STRICT_INTEGER)
         sdb__expr_coerce(p, at, strict_of(STRICT_INTEGER));
 }
@@ -340,31 +319,30 @@ static void convert_arithmetic(struct parse *p, struct expr *x)
     if (x->left->strict.type == STRICT_DECIMAL) strengthen_integer(p, &x->right);
 }
 
-static sdb_status check_numeric_text(const struct call *call, const struct value *const *args,
-                                     unsigned count, struct value *out)
+static sdb_status check_numeric_value(const struct value *v)
 {
     enum { SHOWN_MAX = 40 };
     struct value number;
 
-    (void)call;
-    (void)count;
-    *out = *args[0];
-    if (out->type != VALUE_TEXT ||
-        sdb__numeral_read(out->data, out->size, &number) == NUMERAL_WHOLE)
+    if (v->type != VALUE_TEXT || sdb__numeral_read(v->data, v->size, &number) == NUMERAL_WHOLE)
         return SDB_OK;
     return FAIL(SDB_INVALID, "a position or length must be a number, got '%.*s'; to search for a "
                 "pattern, use regexp_extract()",
-                (int)(out->size < SHOWN_MAX ? out->size : SHOWN_MAX), (const char *)out->data);
+                (int)(v->size < SHOWN_MAX ? v->size : SHOWN_MAX), (const char *)v->data);
 }
 
-/* Whether an argument may be text that spells no number. */
-static bool may_be_other_text(const struct expr *x)
+static sdb_status check_numeric_text(const struct call *call, const struct value *const *args,
+                                     unsigned count, struct value *out)
 {
-    struct value number;
+    (void)call;
+    (void)count;
+    *out = *args[0];
+    return check_numeric_value(out);
+}
 
-    if (expr_is_text_literal(x))
-        return sdb__numeral_read(x->value.data, x->value.size, &number) != NUMERAL_WHOLE;
-    return certain_type(x) == STRICT_TEXT || x->is_mixed_member ||
+static bool may_be_text(struct parse *p, const struct expr *x)
+{
+    return certain_type(x) == STRICT_TEXT || x->is_mixed_member || sdb__param_is_text(p, x) ||
            (x->kind == EXPR_COLUMN && x->affinity < AFFINITY_NUMERIC && has_any_type(x));
 }
 
@@ -373,14 +351,15 @@ static void check_integer_arguments(const struct typing *t, const struct expr *x
 {
     static const struct function f = {.name = "NUMERIC_TEXT", 1, 1, PURE, check_numeric_text,
                                       .only_checks = true};
-    unsigned bits = x->function->integer_args;
+    unsigned bits = t->origin == TYPING_DEFINITION ? 0 : x->function->integer_args;
 
-    for (struct item *i = x->list.first; i && bits; i = i->next, bits >>= 1)
-        if (bits & 1 && may_be_other_text(i->expr) &&
-            typing_corrects(t, expr_is_text_literal(i->expr)
-                                   ? "a position would count as 0, because it is no number; to "
-                                     "search for a pattern, use regexp_extract()" : NULL))
+    for (struct item *i = x->list.first; i && bits; i = i->next, bits >>= 1) {
+        if (!(bits & 1) || !may_be_text(t->p, i->expr)) continue;
+        if (!expr_is_text_literal(i->expr))
             i->expr = sdb__expr_internal_call(t->p, &f, i->expr, strict_of(STRICT_ANY));
+        else if (check_numeric_value(&i->expr->value) != SDB_OK)
+            sdb__type_refuse(t, i->expr = sdb__expr_clone(t->p, i->expr), "%s", sdb_errmsg());
+    }
 }
 
 static void convert_arguments(const struct typing *t, struct expr *x)
@@ -586,12 +565,13 @@ void sdb__standard_assignment(struct parse *p, struct expr **at, const struct co
     const struct strict type = column->strict;
 
     if (type.type == STRICT_TEXT) sdb__type_param_as_text(p, *at);
+    if (p->is_standard) sdb__written_time_cast(p, at, type);
     if (!column->is_spatial && !column_is_vector(column, &(struct embedding){0}))
         convert_escapes(p, at, type, true);
     if (strict_is_nested((*at)->strict) && type.type == STRICT_JSON) sdb__expr_coerce(p, at, type);
     if (!strict_is_integer(type) && type.type != STRICT_TEXT && type.type != STRICT_DECIMAL) return;
     if (strict_is_nested((*at)->strict)) sdb__expr_coerce(p, at, type);
-    if (is_decimal_literal(*at)) make_literal_exact(p, *at = sdb__expr_copy(p, *at));
+    if (sdb__expr_is_decimal_literal(*at)) make_literal_exact(p, *at = sdb__expr_copy(p, *at));
     if (type.type == STRICT_TEXT) keep_digits_in_text(p, at);
     /* The column's affinity would make a real of a decimal, and a digit of a BOOLEAN. */
     if (strict_is_integer(type) ? (*at)->strict.type == STRICT_DECIMAL

@@ -24,5 +24,7 @@ void sdb__standard_columns(const struct typing *t, struct select *last);
 void sdb__standard_assignment(struct parse *p, struct expr **at, const struct column *column);
 /* The same for its unresolved DEFAULT or generated value. Returns `x` for any other table. */
 struct expr *sdb__standard_cast_for(struct parse *p, struct expr *x, const struct column *column);
+/* Whether it is a number with a point, which the standard dialect reads as a DECIMAL. */
+bool sdb__expr_is_decimal_literal(const struct expr *x);
 
 #endif

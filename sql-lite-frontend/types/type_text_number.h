@@ -29,13 +29,14 @@ static inline bool spells_number(const struct parse *p, const struct expr *x)
     return is_spelled_number(sdb__expr_spelled_type(p, x));
 }
 
-/* Bound text such as '9.99', which an integer beside it must not round as it does a literal. */
-static inline bool is_bound_fraction(const struct parse *p, const struct expr *x)
+/* Text such as '9.99', which an integer beside it must not round. */
+static inline bool spells_fraction(const struct parse *p, const struct expr *x)
 {
-    return x->kind == EXPR_PARAM && spells_number(p, x) &&
-           sdb__expr_spelled_type(p, x) != STRICT_INTEGER;
+    return spells_number(p, x) && sdb__expr_spelled_type(p, x) != STRICT_INTEGER;
 }
 
+/* Whether `x` is text that is computed from such a literal or parameter, as nullif(?, '') is. */
+bool sdb__text_may_spell_fraction(struct parse *p, struct expr *x);
 /* Whether `x` is an integer or a real, or is computed from a plain column that declares one. */
 bool sdb__expr_is_plain_number(const struct expr *x);
 /* Converts *at, which the comparison `x` pairs with *other. */
@@ -45,12 +46,7 @@ void sdb__text_number_pair(const struct typing *t, const struct expr *x, struct 
 void sdb__text_number_search(const struct typing *t, const struct expr *x, struct expr **left,
                              unsigned column);
 /* The same for `x op ANY(list)` or ALL, if the list's elements have type ANY. */
-void sdb__text_number_quantified(const struct typing *t, struct expr *call);
-/*
- * For a node that a maintained view computes when it is read: converts a member, and refuses a
- * list that has a quoted number. Returns whether the node can now have another value.
- */
-bool sdb__text_number_unstored(struct parse *p, struct expr *x);
+void sdb__text_number_quantified(struct parse *p, struct expr *call);
 /* Sets x->is_mixed_member, if it returns the value of an operand that has it. */
 void sdb__type_note_mixed_member(struct expr *x);
 

@@ -32,6 +32,8 @@ struct strict sdb__expr_type(const struct expr *x);
 struct strict sdb__expr_strong_type(const struct expr *x);
 /* INTEGER, REAL or TEXT with `flags`; no type for the other affinities. */
 struct strict sdb__type_of_affinity(enum affinity affinity, uint8_t flags);
+/* Whether a call has the built-in function of its name, or a variant with the same code. */
+bool sdb__call_is_builtin(const struct expr *x);
 /* Whether `x` calls a built-in function among `names`, which are each between spaces. */
 bool sdb__expr_calls(const struct expr *x, const char *names);
 

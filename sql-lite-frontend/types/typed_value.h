@@ -53,5 +53,7 @@ SDB_MUST_USE sdb_status sdb__time_literal_parse(struct arena *arena, bool allows
                                                 struct value *v);
 /* Reads the same forms, without periods. */
 bool sdb__time_literal_read(const struct value *v, struct datetime *out);
+/* Whether it has such a form with an offset other than 0. If so, returns its fields as written. */
+bool sdb__time_literal_has_offset(const struct value *v, struct datetime *out_written);
 
 #endif

@@ -14,27 +14,14 @@ enum { REAL_EXACT_DIGITS = 15 }; /* a real keeps any decimal number with so many
 /* Where the SQL comes from decides what a type error does. */
 enum typing_origin {
     TYPING_STATEMENT, /* it fails the statement */
-    TYPING_STORED,    /* it fails when evaluated, so that a view or trigger can still be listed */
-    TYPING_DEFINITION /* SQLite's meaning stays, so that an existing table can still be written */
+    TYPING_STORED,    /* it fails when evaluated, so that a view or table can still be opened */
+    TYPING_DEFINITION /* the operation keeps SQLite's meaning */
 };
 
 struct typing {
     struct parse *p;
     enum typing_origin origin;
-    bool has_digit_booleans; /* only :: turns a BOOLEAN into the text true or false */
-    bool keeps_results;      /* of an index, constraint, generated column or maintained view */
-    bool is_maintained;      /* the expression belongs to a maintained view */
 };
-
-/*
- * Whether a rule applies that corrects a result of release 0.5.0. Stored results must go on
- * matching their definition, so there it is only noted, as `advice`, which may be NULL.
- */
-static inline bool typing_corrects(const struct typing *t, const char *advice)
-{
-    if (t->keeps_results && advice) t->p->typing_advice = advice;
-    return t->origin != TYPING_DEFINITION && !t->keeps_results;
-}
 
 /*
  * One more enum strict_flag, beside TIME_PADDED. A file may write a fraction in another way than
@@ -66,6 +53,8 @@ void sdb__domain_pass_on(struct expr *x);
 /* Reports a type error at `x`, as `origin` says. */
 __attribute__((format(printf, 3, 4))) void sdb__type_refuse(const struct typing *t, struct expr *x,
                                                             const char *format, ...);
+/* The message of a type error that stored SQL raises when `x` is evaluated, or NULL. */
+const char *sdb__expr_refusal(struct expr *x);
 void sdb__type_cast(const struct typing *t, struct expr *x);
 /* The target of a CAST that SQLite would accept. NUMERIC alone is SQLite's own type. */
 bool sdb__cast_target(const struct expr *x, struct strict *out);
@@ -109,7 +98,8 @@ struct strict sdb__decimal_type_of(const struct expr *x);
 /* Records whether a select reads a table that SQLite cannot have. Its FROM is resolved. */
 void sdb__type_note_sources(struct select *core);
 /* Marks `x` if it is a number cast to DECIMAL in such a select, and lets / keep the fraction. */
-void sdb__type_division(const struct typing *t, struct expr *x, const struct select *core);
+void sdb__type_division(const struct typing *t, struct expr *x, const struct select *core,
+                        bool is_definition);
 
 /* ---- type_common.c ------------------------------------------------------------------------ */
 
@@ -130,6 +120,9 @@ struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots
 bool sdb__expr_is_choice(const struct expr *x);
 /* Whether such an expression may return that element of its list. */
 bool sdb__choice_returns(const struct expr *x, unsigned position);
+/* The operands that `x` may return, or those that it compares. There may be none. */
+struct expr ***sdb__chosen_slots(struct parse *p, struct expr *x, size_t *out_count);
+struct expr ***sdb__compared_slots(struct parse *p, struct expr *x, size_t *out_count);
 void sdb__type_choice(const struct typing *t, struct expr *x);
 
 /* ---- type_call.c -------------------------------------------------------------------------- */
@@ -153,6 +146,8 @@ void sdb__type_lenient_condition(struct parse *p, struct expr **at);
 void sdb__type_condition(struct parse *p, struct expr **at);
 /* Whether a comparison is not a test for equality. */
 bool sdb__comparison_orders(const struct expr *x);
+/* Whether a text is whole leading fields of the stored form, like 2024-03 or 2024-02-31. */
+bool sdb__text_sorts_like_time(const struct value *text);
 /* Gives the text of a time at *at the form of `type`. Other values stay as they are. */
 void sdb__time_convert(struct parse *p, struct expr **at, struct strict type);
 /* Reports that *at cannot be compared with a value of `type`. */

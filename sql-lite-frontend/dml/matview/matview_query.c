@@ -17,8 +17,8 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
-#include "sql-lite-frontend/types/type_text_number.h"
 #include "sql-lite-frontend/types/typed_expr.h"
+#include "sql-lite-frontend/types/typing.h"
 
 enum { STATES_MAX = 256 };
 
@@ -310,6 +310,15 @@ static void resolve_definition(struct resolver *r, struct select *select)
     r->guard = outer;
 }
 
+static bool has_no_refusal(void *query, struct expr *x)
+{
+    struct matview_query *q = query;
+
+    if (x->kind == EXPR_CALL && x->function == &sdb__typed_ops[TYPED_ERROR])
+        q->refusal = sdb__expr_refusal(x);
+    return !q->refusal;
+}
+
 static sdb_status split_view(struct resolver *r, struct matview_query *out)
 {
     const struct definition *d = r->p->statement->definition;
@@ -328,7 +337,7 @@ static sdb_status split_view(struct resolver *r, struct matview_query *out)
                         d->select->column_count);
     if (is_maintained) sdb__matview_check_resolved(r, d->select);
     TRY(r->p->status);
-    out->advice = r->p->typing_advice;
+    if (is_maintained) (void)sdb__select_walk(d->select, NULL, has_no_refusal, out);
     if (is_maintained) split_maintained(&s, r, d->select);
     else split_snapshot(&s, d->select);
     TRY(r->p->status);
@@ -378,30 +387,6 @@ static bool describe_store_column(void *context, struct expr *x)
     return true;
 }
 
-struct correction {
-    struct parse *p;
-    bool is_made;
-};
-
-static bool correct_node(void *context, struct expr *x)
-{
-    struct correction *c = context;
-
-    c->is_made |= sdb__text_number_unstored(c->p, x);
-    return c->p->status == SDB_OK;
-}
-
-/* What is computed at each read gets the corrected typing. Indexes keep what they have stored. */
-static void correct_output(struct parse *p, struct select *output, struct matview_key *keys)
-{
-    struct correction c = {.p = p};
-
-    (void)sdb__expr_walk(output->where, correct_node, &c);
-    for (struct matview_key *key = keys; key; key = key->next)
-        key->may_lack_groups = c.is_made && key->locks_groups;
-    (void)sdb__select_walk(output, NULL, correct_node, &c);
-}
-
 struct select *sdb__matview_resolve(struct resolver *r, const struct source *named,
                                     const struct table *view)
 {
@@ -420,7 +405,6 @@ struct select *sdb__matview_resolve(struct resolver *r, const struct source *nam
         .keys = sdb__matview_own_key(r->p, &s->query.layout),
         .indexed_by = named->indexed_by, .not_indexed = named->not_indexed};
     if (s->store.keys) s->store.keys->next = sdb__matview_index_keys(r->p, view, &s->query);
-    if (r->p->status == SDB_OK) correct_output(r->p, s->query.output, s->store.keys);
     if (r->p->status != SDB_OK) return NULL;
     r->p->status = sdb__method_connect(r->schema, r->p->arena, &s->store.table, NULL);
     if (r->p->status != SDB_OK) return NULL;

@@ -21,14 +21,8 @@ struct matview_query {
     unsigned group_terms;  /* the leading keys that GROUP BY or DISTINCT lists */
     unsigned drift;        /* DRIFT_ bits. With any, the input ends with its rows' identities. */
     bool join_may_fail;    /* for rows that another plan of the input would not test */
-    const char *advice;    /* why its results may be wrong (typing_corrects); may be NULL */
+    const char *refusal;   /* a type error that computing it raises; may be NULL */
 };
-
-/* Whether rows are refused for which the rules of a maintained view would give a wrong result. */
-static inline bool matview_refuses_wrong_results(const struct sdb_sql *sql)
-{
-    return !sql->pragmas.bears_mistakes;
-}
 
 /* Parses and splits a view. Its sources are numbered from `first_source`. `guard` may be NULL. */
 SDB_MUST_USE sdb_status sdb__matview_query(struct arena *arena, const struct schema *schema,
@@ -61,7 +55,6 @@ struct matview_key {
     } *parts;
     unsigned count;
     bool locks_groups; /* its values depend on which input rows a group has */
-    bool may_lack_groups; /* it applies a HAVING that compares quoted numbers as text */
 };
 
 /* The table that the output query reads. */

@@ -255,7 +255,6 @@ static bool may_follow(const struct method_path *path, const struct matview_key 
     const struct matview_store_table *store = store_of(path->source);
 
     if (!key->index) return true;
-    if (key->may_lack_groups) return false;
     if (key->locks_groups && path->run->exact_like) return false; /* it may hold other results */
     return !store->not_indexed &&
            (!store->indexed_by || sdb__name_compare(store->indexed_by, key->index->name) == 0);

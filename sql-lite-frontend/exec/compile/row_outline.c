@@ -6,14 +6,12 @@
 
 #include "engine/base/mutant.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/types/typed_expr.h"
 
 static bool is_builtin(const struct expr *x, const char *name)
 {
-    bool exists;
-
     return x->kind == EXPR_CALL && x->list.count == 1 && x->function &&
-           strcmp(x->function->name, name) == 0 &&
-           x->function == sdb__function_find(NULL, name, 1, &exists);
+           strcmp(x->function->name, name) == 0 && sdb__call_is_builtin(x);
 }
 
 static bool asks_size(const struct expr *x)

@@ -167,6 +167,9 @@ static sdb_status f_standard_printf(SCALAR_PARAMS)
     unsigned needed = 1;
 
     if (args_have_null(args, count)) return SDB_OK;
+    for (unsigned i = 0; i < count; i++)
+        if (value_is_bytes(args[i]) && text_to_nul(*args[i]).size < args[i]->size)
+            return FAIL_CALL(call, "%s", "an argument has a NUL character; use format()");
     TRY(sdb__args_texts(call, args, 1, &format));
     for (uint32_t i = 0; i < format.size; i++) {
         if (format.data[i] != '%') continue;

@@ -11,7 +11,7 @@
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/legacy/ddl/compare_stored.h"
 #include "sql-lite-frontend/legacy/dml/dump_rows.h"
-#include "sql-lite-frontend/legacy/resolve/misread_times.h"
+#include "sql-lite-frontend/legacy/resolve/refused_definitions.h"
 #include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/vector_column.h"
@@ -79,7 +79,7 @@ static sdb_status check_table(sdb_stmt *host, const struct table *table)
     }
     TRY(check_expiry(&host->arena, table->spec));
     parse_init(&p, &host->arena, table->text);
-    if (sdb__misread_times_find(&p, host->sql->schema, table)) return SDB_CONSTRAINT;
+    if (sdb__refused_find(&p, host->sql->schema, table)) return SDB_CONSTRAINT;
     TRY(p.status);
     for (unsigned i = 0; i < table->column_count; i++)
         if (column_checks_vectors(&table->columns[i]))

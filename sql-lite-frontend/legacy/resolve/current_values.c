@@ -7,6 +7,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/legacy/resolve/refused_definitions.h"
 #include "sql-lite-frontend/method/drift.h"
 #include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/resolve/generated_value.h"
@@ -134,6 +135,7 @@ bool sdb__current_value_resolve(struct resolver *r, struct expr *x, const struct
     struct expr *value = resolve_alone(r, source, column);
 
     if (!f || !value) return true;
+    if (sdb__refused_reason(value)) return false;
     *f = (struct column_function){{.name = " current value ", .least = 3, .most = 3, .purity = PURE,
                                    .scalar = give_current_value}, column};
     (void)sdb__expr_walk(value, note_use, (void *)source);
