@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_bound_text.c: text that is bound to a parameter in the standard dialect loses nothing. */
+/* test_bound_text.c: bound text means what its literal means, in the standard dialect. */
 #include <stdio.h>
 
 #include "tests/sql/sql_memory.h"
@@ -58,7 +58,9 @@ START_TEST(an_integer_does_not_round_bound_text)
         (void)snprintf(text, sizeof text, "UPDATE t SET p = %s RETURNING p", values[i]);
         ck_assert_str_eq(with_bound(text, NULL, "9.99"), "9.990");
     }
-    ck_assert_str_eq(with_bound("SELECT typeof(coalesce(n, ?)) FROM t", NULL, "9.99"), "INTEGER");
+    ck_assert_str_eq(with_bound("SELECT typeof(coalesce(n, ?)) FROM t", NULL, "9.99"), "DECIMAL");
+    GIVES("SELECT coalesce('9.99', 0), n = '7.4', coalesce(nullif('9.99', ''), n) FROM t",
+          "9.99|0|9.99");
     ck_assert_str_eq(with_bound("SELECT [?, 0][1]", NULL, "9.99"), "9.99");
     ck_assert_str_eq(with_bound("SELECT max(a) FROM (VALUES (?), (0)) AS v(a)", NULL, "9.99"),
                      "9.99");
@@ -117,28 +119,30 @@ START_TEST(a_word_is_a_condition_of_upsert_and_merge)
 }
 END_TEST
 
-START_TEST(a_real_does_not_round_a_long_bound_number)
+START_TEST(each_bound_value_gets_the_plan_of_its_literal)
 {
-    static const char *const kept[] = {LONG_DECIMAL, "9007199254740993", "0.30000000000000003"};
+    static const char *const rounds[][2] = {
+        {"2024-01-31", "1"},  {"2024/1/30", "0"}, {"2024/1/31", "1"}, {"31.01.2024", NULL},
+        {"2024-01-31", "1"},  {"17", NULL},       {"unknown", "0"},   {ZONED, "1"},
+        {"2024-02-01", "0"}};
     sdb_stmt *stmt = NULL;
 
-    for (size_t i = 0; i < sizeof kept / sizeof *kept; i++)
-        ck_assert_str_eq(with_bound("SELECT coalesce(?, x) FROM t", NULL, kept[i]), kept[i]);
-    ck_assert_str_eq(with_bound("SELECT typeof(coalesce(?, x)) FROM t", NULL,
-                                "0.30000000000000004"), "DOUBLE");
-    ck_assert_str_eq(with_bound("SELECT nullif(?, 0.5)", NULL, LONG_DECIMAL), LONG_DECIMAL);
-    ck_assert_str_eq(with_bound("SELECT typeof(nullif(n, ?)) FROM t", NULL, LONG_DECIMAL),
-                     "INTEGER");
-    ck_assert_str_eq(with_bound("SELECT greatest(?, x) FROM t", NULL, LONG_DECIMAL), LONG_DECIMAL);
-    OK(sdb_stmt_prepare(sql, "SELECT coalesce(?, x) FROM t", SDB_SQL_WHOLE, &stmt, NULL));
-    for (int64_t n = 5; n > 0; n = n == 5 ? (INT64_C(1) << 53) + 1 : 0) { /* one statement */
-        OK(sdb_stmt_bind_int(stmt, 1, n));
-        OK(sdb_stmt_step(stmt));
-        ck_assert_int_eq(sdb_stmt_type(stmt, 0), n == 5 ? SDB_REAL : SDB_INTEGER);
-        ck_assert_int_eq(sdb_stmt_int(stmt, 0), n);
+    DO("CREATE TABLE days(day DATE PRIMARY KEY); INSERT INTO days VALUES ('2024-01-31')");
+    OK(sdb_stmt_prepare(sql, "SELECT count(*) FROM days WHERE day = ?", SDB_SQL_WHOLE, &stmt,
+                        NULL));
+    for (size_t i = 0; i < sizeof rounds / sizeof *rounds; i++) {
+        OK(sdb_stmt_bind_text(stmt, 1, rounds[i][0], strlen(rounds[i][0])));
+        ck_assert_int_eq(sdb_stmt_step(stmt), rounds[i][1] ? SDB_OK : SDB_INVALID);
+        if (rounds[i][1]) ck_assert(kv_is(sdb_stmt_text(stmt, 0), rounds[i][1]));
         sdb_stmt_reset(stmt);
     }
+    OK(sdb_stmt_bind_int(stmt, 1, 1706659200000));
+    ck_assert_int_eq(sdb_stmt_step(stmt), SDB_INVALID);
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "cannot be compared with a number"));
     sdb_stmt_free(stmt);
+    ck_assert_str_eq(with_bound("SELECT coalesce(?, false)::TEXT", NULL, "no"), "false");
+    ck_assert_str_eq(with_bound("SELECT typeof(coalesce(?, x)) FROM t", NULL, LONG_DECIMAL),
+                     "DOUBLE");
 }
 END_TEST
 
@@ -151,12 +155,10 @@ START_TEST(a_long_bound_number_sorts_among_reals)
         {"SELECT n, coalesce(x, ?) FROM t ORDER BY 2", "8"},
         {"SELECT coalesce(x, ?) FROM t ORDER BY ALL DESC", "2.5"},
         {"SELECT count(*) FROM (SELECT coalesce(x, ?) AS a FROM t) WHERE a > 1", "1"},
-        {"SELECT coalesce(x, ?) AS a FROM t ORDER BY n DESC", "-" LONG_DECIMAL},
         {"INSERT INTO t(n, p) SELECT 0, coalesce(x, ?) AS a FROM t ORDER BY a DESC LIMIT 1 "
-         "RETURNING p", "2.500"},
-        {"INSERT INTO u SELECT coalesce(x, ?) FROM t WHERE n = 8 RETURNING a", "-" LONG_DECIMAL}};
+         "RETURNING p", "2.500"}};
 
-    DO("INSERT INTO t(n) VALUES (8); CREATE TABLE u(a ANY)");
+    DO("INSERT INTO t(n) VALUES (8)");
     for (size_t i = 0; i < sizeof queries / sizeof *queries; i++)
         ck_assert_str_eq(with_bound(queries[i][0], NULL, "-" LONG_DECIMAL), queries[i][1]);
 }
@@ -175,13 +177,13 @@ START_TEST(a_long_bound_number_passes_whole_beside_an_integer)
 }
 END_TEST
 
-START_TEST(only_the_column_converts_bound_text)
+START_TEST(a_stored_choice_converts_bound_text)
 {
-    ck_assert_str_eq(with_bound("UPDATE t SET s = coalesce(?, 0) RETURNING s", NULL, "007"), "007");
+    ck_assert_str_eq(with_bound("UPDATE t SET s = coalesce(?, 0) RETURNING s", NULL, "007"), "7");
     ck_assert_str_eq(with_bound("INSERT INTO t(p) VALUES (coalesce(?, 0.0)) RETURNING p", NULL,
                                 LONG_DECIMAL), LONG_DECIMAL);
     ck_assert_str_eq(with_bound("INSERT INTO t(s) SELECT coalesce(?, current_timestamp) "
-                                "RETURNING s", NULL, ZONED), ZONED);
+                                "RETURNING s", NULL, ZONED), "2024-01-31 23:30:00");
 }
 END_TEST
 
@@ -206,17 +208,18 @@ START_TEST(a_text_column_keeps_the_zone_of_a_bound_time)
 }
 END_TEST
 
-START_TEST(bound_text_beside_a_timestamp_is_stored_with_its_zone)
+START_TEST(only_a_bound_instant_becomes_a_timestamp_in_utc)
 {
-    const char *choice = "SELECT coalesce(?, TIMESTAMP '2024-01-01')";
-    const char *stored_choice =
-        "INSERT INTO untyped VALUES (coalesce(?, TIMESTAMP '2024-01-01')) RETURNING v";
+    static const char *const statements[] = {
+        "SELECT coalesce(?, TIMESTAMP '2024-01-01')::TIMESTAMP", "SELECT ?::TIMESTAMP",
+        "INSERT INTO log VALUES (?) RETURNING at",
+        "INSERT INTO log SELECT a FROM (SELECT ? AS a) RETURNING at"};
 
-    ck_assert_str_eq(with_bound(choice, NULL, ZONED), "2024-01-31 21:30:00");
-    DO("CREATE TABLE untyped(v)");
-    ck_assert_str_eq(with_bound(stored_choice, NULL, ZONED), ZONED);
-    ck_assert_str_eq(with_bound("SELECT TIMESTAMP '2024-01-31 22:00' > coalesce(?, TIMESTAMP "
-                                "'2024-01-01')", NULL, ZONED), "1");
+    DO("CREATE TABLE log(at TIMESTAMP)");
+    for (size_t i = 0; i < sizeof statements / sizeof *statements; i++) {
+        ck_assert_str_eq(with_bound(statements[i], NULL, ZONED), "2024-01-31 23:30:00");
+        ck_assert_str_eq(with_bound(statements[i], "TIMESTAMPTZ", ZONED), "2024-01-31 21:30:00");
+    }
 }
 END_TEST
 
@@ -232,12 +235,12 @@ int main(void)
     tcase_add_test(cases, bound_text_beside_a_boolean_reaches_an_integer_column);
     tcase_add_test(cases, a_bound_word_is_a_condition_as_its_literal_is);
     tcase_add_loop_test(cases, a_word_is_a_condition_of_upsert_and_merge, 0, 2);
-    tcase_add_test(cases, a_real_does_not_round_a_long_bound_number);
+    tcase_add_test(cases, each_bound_value_gets_the_plan_of_its_literal);
     tcase_add_test(cases, a_long_bound_number_sorts_among_reals);
     tcase_add_test(cases, a_long_bound_number_passes_whole_beside_an_integer);
-    tcase_add_test(cases, only_the_column_converts_bound_text);
+    tcase_add_test(cases, a_stored_choice_converts_bound_text);
     tcase_add_test(cases, a_text_column_keeps_the_zone_of_a_bound_time);
-    tcase_add_test(cases, bound_text_beside_a_timestamp_is_stored_with_its_zone);
+    tcase_add_test(cases, only_a_bound_instant_becomes_a_timestamp_in_utc);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

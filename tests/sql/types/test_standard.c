@@ -283,6 +283,79 @@ START_TEST(a_cte_without_recursive_reads_the_table_of_its_name)
 }
 END_TEST
 
+START_TEST(a_type_without_a_zone_takes_the_written_time)
+{
+#define EVENING "'2024-01-31 23:30:00-02:00'"
+    DO(_i ? "CREATE TABLE t(s TEXT, d DATE, at TIMESTAMP, z TIMESTAMPTZ) ENGINE = COLUMN"
+          : "CREATE TABLE t(s TEXT, d DATE, at TIMESTAMP, z TIMESTAMPTZ)");
+    DO("INSERT INTO t VALUES (" EVENING ", " EVENING ", " EVENING ", " EVENING ");"
+       "INSERT INTO t SELECT s, s, s, s FROM t");
+    GIVES("SELECT DISTINCT d, at, z FROM t",
+          "2024-01-31|2024-01-31 23:30:00|2024-02-01 01:30:00+00");
+    GIVES("SELECT DISTINCT s::DATE, TRY_CAST(s AS TIMESTAMP), s::TIME, z::DATE FROM t",
+          "2024-01-31|2024-01-31 23:30:00|23:30:00|2024-02-01");
+    GIVES("SELECT " EVENING "::DATE, TIMESTAMP " EVENING ", ([" EVENING "]::DATE[])[1]",
+          "2024-01-31|2024-01-31 23:30:00|2024-01-31");
+    GIVES("SELECT count(*) FROM t WHERE d = " EVENING " AND at IN (" EVENING ") AND z = " EVENING,
+          "2");
+    GIVES("SELECT DISTINCT d < '2024-01-31 10:00', coalesce(NULL::DATE, " EVENING ") FROM t",
+          "0|2024-01-31");
+}
+END_TEST
+
+START_TEST(text_functions_read_past_a_nul)
+{
+    DO(_i ? "CREATE TABLE t(s TEXT) ENGINE = COLUMN" : "CREATE TABLE t(s TEXT)");
+    DO("INSERT INTO t VALUES ('a.png' || chr(0) || '.txt')");
+    GIVES("SELECT length(s), substr(s, 7), substr(s, -3), replace(s, chr(0), '-'), "
+          "unicode(substr(s, 6)), rtrim(s, chr(0) || '.tx') FROM t",
+          "10|.txt|txt|a.png-.txt|0|a.png");
+    GIVES("SELECT s LIKE '%.png', s ILIKE '%.TXT', s GLOB '*.txt', s LIKE 'a.png_.txt' FROM t",
+          "0|1|1|1");
+    GIVES("SELECT count(*) FROM t WHERE s LIKE '%.txt' AND s NOT LIKE 'a.png'", "1");
+    GIVES("/* sdb:sqlite */ SELECT length(s) FROM t WHERE s LIKE '%.png'", "5");
+    BALKS("SELECT printf('%s', s) FROM t", "NUL");
+}
+END_TEST
+
+static const char *const refused_definitions[][2] = {
+    {"CREATE TABLE t(s TEXT, a DATE, l INT[], g TEXT AS (substring(s FROM '[0-9]+')))", "position"},
+    {"CREATE TABLE t(s TEXT, a DATE, l INT[], g TEXT AS (l || 3))", "list_append"},
+    {"CREATE TABLE t(s TEXT, a DATE, l INT[], CHECK (a <> 20240131))", "with a number"},
+    {"CREATE TABLE t(s TEXT, a DATE, l INT[], g TEXT DEFAULT (substr('abc', 'b')))", "position"},
+    {"CREATE TABLE t(s TEXT, a DATE, l INT[]); CREATE UNIQUE INDEX i ON t(s) WHERE a * 2 > 1",
+     "not defined"},
+    {"CREATE TABLE t(s TEXT, a DATE, l INT[]); CREATE INDEX i ON t(substr(s, 'x'))", "position"}};
+
+START_TEST(a_definition_is_refused_as_its_query_is)
+{
+    static const char insert[] = "INSERT INTO t(s, a, l) VALUES ('no 7', '2024-01-02', [1])";
+
+    BALKS(refused_definitions[_i][0], refused_definitions[_i][1]);
+    /* An earlier release has stored it, and its dump loads. */
+    DO("DROP TABLE IF EXISTS t; PRAGMA loading_dump = ON; BEGIN");
+    DO(refused_definitions[_i][0]);
+    DO(insert);
+    GIVES("COMMIT; SELECT s FROM t", "no 7");
+    BALKS(insert, "and define it again");
+    DO("DROP TABLE t");
+}
+END_TEST
+
+START_TEST(a_maintained_view_is_refused_as_its_query_is)
+{
+    static const char view[] = "CREATE MATERIALIZED VIEW v AS SELECT l || 3 AS m FROM t";
+
+    DO("CREATE TABLE t(l INT[])");
+    BALKS(view, "list_append");
+    DO("INSERT INTO t VALUES ([1]); PRAGMA loading_dump = ON; BEGIN");
+    DO(view);
+    DO("COMMIT; INSERT INTO t VALUES ([2])");
+    BALKS("SELECT * FROM v", "list_append");
+    DO("DROP VIEW v");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("standard");
@@ -306,6 +379,11 @@ int main(void)
     tcase_add_test(cases, the_setting_is_transactional_and_shared);
     tcase_add_test(cases, dollar_parameters_have_their_number);
     tcase_add_test(cases, a_cte_without_recursive_reads_the_table_of_its_name);
+    tcase_add_loop_test(cases, a_type_without_a_zone_takes_the_written_time, 0, 2);
+    tcase_add_loop_test(cases, text_functions_read_past_a_nul, 0, 2);
+    tcase_add_loop_test(cases, a_definition_is_refused_as_its_query_is, 0,
+                        sizeof refused_definitions / sizeof *refused_definitions);
+    tcase_add_test(cases, a_maintained_view_is_refused_as_its_query_is);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
