@@ -9,7 +9,7 @@
  */
 #include "engine/base/lanes.h"
 #include "sql-lite-frontend/batch/execution.h"
-#include "sql-lite-frontend/func/analytics/standard_functions.h"
+#include "sql-lite-frontend/func/whole_text.h"
 
 /* A search can cost this much a byte. Longer pieces go to like(), which can be interrupted. */
 enum { MAX_SEARCHED_BYTES = 64 };

@@ -38,11 +38,17 @@ static struct sql_text new_text(const struct sdb_stmt *stmt, const char *start)
     return t;
 }
 
-/* Begins a statement that has the conversion. That of USING is in the dialect of the ALTER. */
+/*
+ * Begins a statement that has the conversion. That of USING is in the dialect of the ALTER, and so
+ * is a cast to a time without a zone, because the dialects treat an offset differently.
+ */
 static struct sql_text converting_text(const struct rebuild *r, const char *start)
 {
     const struct definition *alter = r->stmt->parse.statement->definition;
-    struct sql_text t = new_text(r->stmt, dialect_comment(alter->conversion && alter->is_standard));
+    const char *type = r->conversion ? r->conversion->exact_type : NULL;
+    const bool has_dialect =
+        alter->conversion || (type && sdb__words_contain("date time timestamp", type));
+    struct sql_text t = new_text(r->stmt, dialect_comment(has_dialect && alter->is_standard));
 
     sdb__text_add(&t, start);
     return t;
@@ -313,7 +319,7 @@ static sdb_status copy_rows(const struct rebuild *r)
 static sdb_status check_conversion_is_exact(const struct rebuild *r)
 {
     const char *column = r->old->columns[r->conversion->column].name;
-    struct sql_text t = new_text(r->stmt, "SELECT (");
+    struct sql_text t = converting_text(r, "SELECT (");
     bool differs;
 
     sdb__text_add(&t, r->conversion->text);

@@ -324,6 +324,8 @@ sdb_status sdb__matview_build_index(struct sdb_stmt *stmt, int database, const c
     sdb_status status;
     sdb_stmt *host;
 
+    if (view->is_stale && dump_is_loading(stmt->sql)) /* see fill_from_dump */
+        return sdb__txn_need_feature(txn, FEATURE_SQL_3_54);
     TRY(sdb__matview_open_host(&stmt->run, schema, &host));
     status = view->is_stale ? sdb__matview_refill(stmt, view)
                             : matview_named(fill_index(host, index), view);

@@ -11,7 +11,7 @@
 #include "engine/text/utf8.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/expr/run_meter.h"
-#include "sql-lite-frontend/func/analytics/standard_functions.h"
+#include "sql-lite-frontend/func/whole_text.h"
 
 #define ARGS                                                                                       \
     const struct call *call, const struct value *const *args, unsigned count, struct value *out

@@ -2,7 +2,7 @@
 /* resolve_strict.c: applies the type rules (types/typing.h) to each resolved operation. */
 #include "engine/base/ascii.h"
 #include "engine/base/inline.h"
-#include "sql-lite-frontend/func/analytics/standard_functions.h"
+#include "sql-lite-frontend/func/whole_text.h"
 #include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"

@@ -10,6 +10,7 @@
 #include <math.h>
 
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
@@ -22,6 +23,11 @@ struct comparison {
 static enum operand_check check_of(const struct comparison *c)
 {
     return c->orders ? OPERAND_REFUSED : OPERAND_ACCEPTED;
+}
+
+bool sdb__call_loads_dump(const struct call *call)
+{
+    return call->run && call->run->sql && call->run->sql->dump.mode == DUMP_DECLARED;
 }
 
 enum { RETURNS_BOUND_WORD = 1, RETURNS_OTHER = 2 };

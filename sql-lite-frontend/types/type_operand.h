@@ -29,6 +29,11 @@ void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type,
  * converted as for a number, unless *number is an open bound, before which no time sorts.
  */
 void sdb__operand_order_with_number(struct parse *p, struct expr **time, struct expr **number);
+/*
+ * Whether a call runs while a dump is loading. Earlier releases refused no value in a definition,
+ * so a dump can have rows that are refused now.
+ */
+bool sdb__call_loads_dump(const struct call *call);
 /* Whether it is a literal such as 0, which programs write for "before all other values". */
 bool sdb__operand_is_lowest_bound(const struct expr *x);
 /* Whether it is a conversion that refuses no value. */

@@ -334,10 +334,9 @@ static sdb_status check_numeric_value(const struct value *v)
 static sdb_status check_numeric_text(const struct call *call, const struct value *const *args,
                                      unsigned count, struct value *out)
 {
-    (void)call;
     (void)count;
     *out = *args[0];
-    return check_numeric_value(out);
+    return sdb__call_loads_dump(call) ? SDB_OK : check_numeric_value(out);
 }
 
 static bool may_be_text(struct parse *p, const struct expr *x)

@@ -10,8 +10,5 @@ const char *sdb__standard_synonym(const char *name, unsigned count);
 /* NULL: the name means what it does in SQLite's dialect. */
 const struct function *sdb__standard_function(const char *name, unsigned count);
 bool sdb__function_is_standard(const struct function *function);
-/* The variant of a text function that also reads what follows a NUL, or else `function` itself. */
-const struct function *sdb__function_of_whole_text(const struct function *function, unsigned count);
-bool sdb__function_reads_whole_text(const struct function *function);
 
 #endif

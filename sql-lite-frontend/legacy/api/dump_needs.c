@@ -47,7 +47,10 @@ static sdb_status check_constraints(struct run *run, const struct table *table)
     if (table->is_stale) TRY(sdb__stored_compare(run, table, NULL));
     for (const struct index *i = table->indexes; i; i = i->next) {
         if (i->state == INDEX_DUPLICATES) return SDB_CONSTRAINT;
-        if (i->state == INDEX_STALE && i->unique) TRY(sdb__stored_compare(run, table, i));
+        const sdb_status status =
+            i->state == INDEX_STALE ? sdb__stored_compare(run, table, i) : SDB_OK;
+
+        if (i->unique || status != SDB_CORRUPT) TRY(status);
     }
     for (const struct check *c = table->checks; c && !may_fail; c = c->next)
         may_fail = sdb__expr_may_have_changed(table, c->expr);

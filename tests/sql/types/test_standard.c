@@ -300,6 +300,7 @@ START_TEST(a_type_without_a_zone_takes_the_written_time)
           "2");
     GIVES("SELECT DISTINCT d < '2024-01-31 10:00', coalesce(NULL::DATE, " EVENING ") FROM t",
           "0|2024-01-31");
+    GIVES("ALTER TABLE t ALTER s TYPE TIMESTAMP; SELECT DISTINCT s FROM t", "2024-01-31 23:30:00");
 }
 END_TEST
 
@@ -321,15 +322,16 @@ END_TEST
 static const char *const refused_definitions[][2] = {
     {"CREATE TABLE t(s TEXT, a DATE, l INT[], g TEXT AS (substring(s FROM '[0-9]+')))", "position"},
     {"CREATE TABLE t(s TEXT, a DATE, l INT[], g TEXT AS (l || 3))", "list_append"},
-    {"CREATE TABLE t(s TEXT, a DATE, l INT[], CHECK (a <> 20240131))", "with a number"},
+    {"/* sdb:sqlite */ CREATE TABLE t(s TEXT, a DATE, l TEXT, CHECK (a <> 20240131)) STRICT",
+     "with a number"},
     {"CREATE TABLE t(s TEXT, a DATE, l INT[], g TEXT DEFAULT (substr('abc', 'b')))", "position"},
-    {"CREATE TABLE t(s TEXT, a DATE, l INT[]); CREATE UNIQUE INDEX i ON t(s) WHERE a * 2 > 1",
-     "not defined"},
+    {"/* sdb:sqlite */ CREATE TABLE t(s TEXT, a DATE, l TEXT) STRICT;"
+     "/* sdb:sqlite */ CREATE UNIQUE INDEX i ON t(s) WHERE a * 2 > 1", "not defined"},
     {"CREATE TABLE t(s TEXT, a DATE, l INT[]); CREATE INDEX i ON t(substr(s, 'x'))", "position"}};
 
 START_TEST(a_definition_is_refused_as_its_query_is)
 {
-    static const char insert[] = "INSERT INTO t(s, a, l) VALUES ('no 7', '2024-01-02', [1])";
+    static const char insert[] = "INSERT INTO t(s, a, l) VALUES ('no 7', '2024-01-02', '[1]')";
 
     BALKS(refused_definitions[_i][0], refused_definitions[_i][1]);
     /* An earlier release has stored it, and its dump loads. */
@@ -350,7 +352,7 @@ START_TEST(a_maintained_view_is_refused_as_its_query_is)
     BALKS(view, "list_append");
     DO("INSERT INTO t VALUES ([1]); PRAGMA loading_dump = ON; BEGIN");
     DO(view);
-    DO("COMMIT; INSERT INTO t VALUES ([2])");
+    DO("CREATE INDEX i ON v(m); COMMIT; INSERT INTO t VALUES ([2])");
     BALKS("SELECT * FROM v", "list_append");
     DO("DROP VIEW v");
 }

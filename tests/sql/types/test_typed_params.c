@@ -287,7 +287,7 @@ static const struct {
      {{"TEXT", "30", "INTEGER 1"}, {"TEXT", "x", "cannot convert"}}},
     {"SELECT count(*) FROM t HAVING sum(n) BETWEEN ?1 AND ?1", {{"TEXT", "25", "INTEGER 2"}}},
     {"SELECT count(*) FROM t WHERE n + 0 IN (?, 0)",
-     {{"TEXT", "20", "INTEGER 1"}, {"TEXT", "x", "INTEGER 0"}}},
+     {{"TEXT", "20", "INTEGER 1"}, {"TEXT", "x", "cannot convert"}}},
     {"SELECT count(*) FROM t WHERE n + 0 IN (VALUES (?))", {{"TEXT", "20", "INTEGER 1"}}},
     {"SELECT count(*) FROM t WHERE n * 2 < coalesce(?, 0)",
      {{"TEXT", "30", "INTEGER 1"}, {"TEXT", "x", "cannot convert"}}},
@@ -300,8 +300,8 @@ static const struct {
     {"SELECT count(*) FROM t WHERE n = ?", {{"TEXT", "5.4", "INTEGER 0"}}},
     {"SELECT count(*) FROM t WHERE n > ?", {{"TEXT", "4.5", "INTEGER 2"}}},
     {"SELECT count(*) FROM (SELECT s FROM t UNION ALL SELECT 'x') WHERE s = ? + 1",
-     {{"INTEGER", "8", "INTEGER 1"}}},
-    {"SELECT coalesce(NULL::INT, ?)", {{"TEXT", "true", "- true"}}},
+     {{"INTEGER", "8", "cannot convert"}}},
+    {"SELECT coalesce(NULL::INT, ?)", {{"TEXT", "true", "cannot convert"}}},
     {"SELECT count(*) FROM t WHERE list_contains(?, n)", {{"TEXT", "[5, 6]", "INTEGER 1"}}},
     {"SELECT list_extract(?, 1)::TEXT", {{"TEXT", "[5, 6]", "TEXT 5"}, {"TEXT", "ab", "TEXT a"}}},
     {"SELECT to_json([1, ?])::TEXT",
@@ -321,7 +321,7 @@ static const struct {
     {"SELECT count(*) FROM t WHERE ?", {{"TEXT", "true", "INTEGER 2"}}},
     {"SELECT list_contains([1, 30], ?)", {{"TEXT", "30", "BOOLEAN 1"}}},
     {"SELECT TIME '10:00' = TIME '11:00' - ?", {{"INTERVAL", "1 hour", "BOOLEAN 1"}}},
-    {"SELECT hex(?::BLOB)", {{"TEXT", "a\\x00", "TEXT 6100"}, {"TEXT", "\\n", "TEXT 5C6E"}}},
+    {"SELECT hex(?::BLOB)", {{"TEXT", "a\\x00", "TEXT 6100"}, {"TEXT", "\\x5Cn", "TEXT 5C6E"}}},
     {"UPDATE t SET s = ? RETURNING s",
      {{"BOOLEAN", "true", "TEXT true"}, {"INTEGER", "1", "TEXT 1"},
       {"REAL", "0.3333333333333333", "TEXT 0.3333333333333333"}}}};
@@ -357,10 +357,8 @@ END_TEST
 START_TEST(converted_parameters_use_indexes)
 {
     static const char *const runs[][3] = {{"n = ?", "TEXT", "5"}, {"n IN (?, 7)", "TEXT", "5"},
-                                          {"n > ?", "TEXT", "5.5"}, {"s = ?", "INTEGER", "5"},
-                                          {"s = ?", "DATE", "2024-02-01"},
-                                          {"s = ? + 1", "INTEGER", "5"},
-                                          {"s = (SELECT ?)", "INTEGER", "5"}};
+                                          {"n > ?", "TEXT", "5.5"},
+                                          {"s = ?", "DATE", "2024-02-01"}};
     char query[100];
 
     DO("PRAGMA dialect = standard; CREATE TABLE t(n INT UNIQUE, s TEXT UNIQUE, other INT)");
