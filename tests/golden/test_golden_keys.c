@@ -267,10 +267,13 @@ START_TEST(old_comparisons_are_migrated)
 }
 END_TEST
 
-START_TEST(a_definition_compares_a_decimal_with_a_blob_as_before)
+START_TEST(a_definition_that_orders_a_decimal_and_a_blob_needs_repair)
 {
     open_golden("times2.sdb");
-    GIVES("INSERT INTO d VALUES (9.5, x'00'); SELECT is_greater FROM d", "1;1");
+    BALKS("INSERT INTO d VALUES (9.5, x'00')", "define it again");
+    GIVES("SELECT is_greater FROM d", "1");
+    GIVES("ALTER TABLE d DROP is_greater; INSERT INTO d VALUES (9.5, x'00');"
+          "SELECT count(*) FROM d", "2");
 }
 END_TEST
 
@@ -414,7 +417,7 @@ int main(void)
     tcase_add_test(cases, timestamp_keys_that_became_equal_keep_their_rows_and_are_named);
     tcase_add_loop_test(cases, old_comparisons_are_ignored_without_a_migration, 0, 2);
     tcase_add_loop_test(cases, old_comparisons_are_migrated, 0, 2);
-    tcase_add_test(cases, a_definition_compares_a_decimal_with_a_blob_as_before);
+    tcase_add_test(cases, a_definition_that_orders_a_decimal_and_a_blob_needs_repair);
     tcase_add_loop_test(cases, greatest_and_least_give_one_key_for_one_instant, 0, 2);
     tcase_add_loop_test(cases, timestamp_keys_and_stored_results_need_their_feature, 0, 5);
     tcase_add_test(cases, collated_keys_keep_their_encoding);

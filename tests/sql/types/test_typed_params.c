@@ -294,7 +294,7 @@ static const struct {
     {"SELECT count(*) FROM t, (VALUES (?)) q(v) WHERE n * 2 < v",
      {{"TEXT", "30", "INTEGER 1"}, {"DECIMAL", "10.50", "INTEGER 1"}}},
     {"SELECT count(*) FROM t WHERE ?1 = '' OR n > ?1",
-     {{"TEXT", "", "INTEGER 2"}, {"INTEGER", "9", "INTEGER 1"}}},
+     {{"TEXT", "", "INTEGER 2"}, {"TEXT", "9", "INTEGER 1"}, {"INTEGER", "9", "cannot convert"}}},
     {"SELECT max(n) FROM t WHERE s = ?",
      {{"INTEGER", "10", "INTEGER 5"}, {"TEXT", "9", "INTEGER 20"}}},
     {"SELECT count(*) FROM t WHERE n = ?", {{"TEXT", "5.4", "INTEGER 0"}}},
