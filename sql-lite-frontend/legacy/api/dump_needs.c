@@ -11,7 +11,7 @@
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/legacy/ddl/compare_stored.h"
 #include "sql-lite-frontend/legacy/dml/dump_rows.h"
-#include "sql-lite-frontend/legacy/resolve/misread_times.h"
+#include "sql-lite-frontend/legacy/resolve/refused_definitions.h"
 #include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/vector_column.h"
@@ -47,7 +47,10 @@ static sdb_status check_constraints(struct run *run, const struct table *table)
     if (table->is_stale) TRY(sdb__stored_compare(run, table, NULL));
     for (const struct index *i = table->indexes; i; i = i->next) {
         if (i->state == INDEX_DUPLICATES) return SDB_CONSTRAINT;
-        if (i->state == INDEX_STALE && i->unique) TRY(sdb__stored_compare(run, table, i));
+        const sdb_status status =
+            i->state == INDEX_STALE ? sdb__stored_compare(run, table, i) : SDB_OK;
+
+        if (i->unique || status != SDB_CORRUPT) TRY(status);
     }
     for (const struct check *c = table->checks; c && !may_fail; c = c->next)
         may_fail = sdb__expr_may_have_changed(table, c->expr);
@@ -79,7 +82,7 @@ static sdb_status check_table(sdb_stmt *host, const struct table *table)
     }
     TRY(check_expiry(&host->arena, table->spec));
     parse_init(&p, &host->arena, table->text);
-    if (sdb__misread_times_find(&p, host->sql->schema, table)) return SDB_CONSTRAINT;
+    if (sdb__refused_find(&p, host->sql->schema, table)) return SDB_CONSTRAINT;
     TRY(p.status);
     for (unsigned i = 0; i < table->column_count; i++)
         if (column_checks_vectors(&table->columns[i]))
