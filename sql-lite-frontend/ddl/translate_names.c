@@ -235,11 +235,12 @@ static void search_sources(struct translator *t, const struct name_scope *scope,
 {
     for (const struct source *s = scope->from; s && c->result != NAME_FOUND; s = s->next) {
         const char *name = s->alias ? s->alias : s->name;
+        const bool is_named = !qualifier || (name && sdb__name_compare(name, qualifier) == 0);
 
         if (source_is_group(s))
             search_sources(t, &(struct name_scope){.outer = scope, .from = s->select->from.first},
-                           qualifier, c);
-        else if (!qualifier || (name && sdb__name_compare(name, qualifier) == 0))
+                           is_named ? NULL : qualifier, c);
+        else if (is_named)
             search_source(t, scope, s, c);
     }
 }

@@ -196,12 +196,22 @@ static struct op *plan_set(struct planner *planner, struct op *const sides[2], e
     bool is_binary = layout.key_count == layout.value_count;
     struct set_op *s;
 
-    layout.keeps_last = is_union;
+    /* In another collation, the order of a side decides which spelling stays. */
+    for (unsigned i = 0; i < layout.key_count; i++)
+        is_binary &= layout.collations[i] == ORDERED_BYTES;
+    /*
+     * As in SQLite, UNION keeps the first spelling of the right side, or else of the left one.
+     * Reading the right side first holds it while the left one runs, so that is done only where
+     * spellings differ by more than 1 and 1.0.
+     */
+    const unsigned first = is_union && !is_binary;
+
+    layout.keeps_last = is_union && is_binary;
     layout.state_size = is_union ? 0 : 2 * sizeof(int64_t);
-    s = sides[0] && sides[1] ? new_set_op(planner, sides[0], layout, 0) : NULL;
+    s = sides[0] && sides[1] ? new_set_op(planner, sides[first], layout, 0) : NULL;
     if (!s) return NULL;
-    s->sides[1] = sides[1];
-    s->base.op.rows += sides[1]->rows;
+    s->sides[1] = sides[!first];
+    s->base.op.rows += s->sides[1]->rows;
     if (sdb__op_has_vectors(sides[0]) || sdb__op_has_vectors(sides[1])) {
         s->name = names[how];
         s->base.root = sdb__plan_alloc(planner, 1, sizeof *s->base.root); /* for `is_unordered` */
@@ -214,9 +224,6 @@ static struct op *plan_set(struct planner *planner, struct op *const sides[2], e
         s->plan.keeps = how == COMPOUND_EXCEPT ? is_only_left : is_on_both_sides;
     }
     allow_few_rows(planner, s);
-    /* In another collation, the order of a side decides which spelling stays. */
-    for (unsigned i = 0; i < layout.key_count; i++)
-        is_binary &= layout.collations[i] == ORDERED_BYTES;
     for (unsigned i = 0; is_binary && i < 2; i++) sdb__vector_ignore_order(sides[i]);
     return sdb__vector_order_by_keys(planner, &s->base.op, layout.collations, layout.key_count);
 }

@@ -309,7 +309,9 @@ alias(A) ::= STRING(A).
 from(A) ::= . { A = (struct sources){0}; }
 from(A) ::= FROM sources(L). { A = L; }
 sources(A) ::= source(S) on(X). {
-    A = sdb__parse_join(p, (struct sources){0}, S, JOIN_INNER);
+    // As in SQLite, parentheses around the first tables have no effect.
+    if (source_is_group(S) && !S->alias && !p->is_standard) A = S->select->from;
+    else A = sdb__parse_join(p, (struct sources){0}, S, JOIN_INNER);
     if (X && S->name && !p->is_extended && sdb__name_is_pivot(S->name))
         parse_reject(p, p->last); // (PIVOT t ON …) is for the second pass
     if (X) sdb__parse_fail(p, SDB_INVALID, X->at, "a JOIN clause is required before ON");
@@ -347,10 +349,18 @@ source(A) ::= LATERAL(T) LP select(S) RP alias(L). {
     A->at = PLACE(T);
 }
 source(A) ::= LP(T) sources(L) RP alias(N). {
-    A = sdb__parse_source(p, NOTHING, NOTHING, N);
-    A->select = sdb__parse_all_of(p, T, L);
-    A->at = PLACE(T);
-    A->select->grouped = !N.size;
+    if (L.count == 1) {
+        A = L.first;
+        if (N.size) A->alias = sdb__parse_name(p, N);
+    } else {
+        A = sdb__parse_source(p, NOTHING, NOTHING, N);
+        A->select = sdb__parse_all_of(p, T, L);
+        A->at = PLACE(T);
+        A->select->grouped = true;
+        A->select->is_standard = p->is_standard;
+    }
+    // In the standard dialect, an alias hides the tables inside.
+    if (N.size && p->is_standard && A->select) A->select->grouped = false;
 }
 %type indexed {struct word}
 indexed(A) ::= . { A = (struct word){NOTHING, false}; }
@@ -1440,6 +1450,7 @@ starred(A) ::= name(T) DOT name(N). { A = sdb__parse_column(p, NOTHING, T, N); }
 
 source(A) ::= source(S) ALIASES_LP(T) names(L) RP. {
     if (!S->alias || S->column_aliases) parse_reject(p, T);
+    if (S->select) S->select->grouped = false;
     A = sdb__parse_column_aliases(p, S, L);
 }
 source(A) ::= LATERAL_CALL full_name(N) LP exprs_opt(X) RP alias(L). {

@@ -32,6 +32,21 @@ static void take_names(struct parse *p, struct select *const *arms, unsigned cou
     select->columns = facts;
 }
 
+/*
+ * In SQLite's dialect, the last UNION, INTERSECT or EXCEPT gives its collations to the operators
+ * before it. `arms` has the last one first.
+ */
+static void spread_collations(struct select *const *arms, unsigned count)
+{
+    unsigned top = 0;
+
+    while (arms[top]->compound == COMPOUND_UNION_ALL) top++;
+    for (unsigned arm = top + 1; arm + 1 < count; arm++)
+        for (unsigned i = 0; i < arms[top]->column_count; i++)
+            if (!arms[arm]->columns[i].has_collation)
+                arms[arm]->columns[i].collation = arms[top]->columns[i].collation;
+}
+
 static bool count_window(void *count, struct expr *x)
 {
     *(uint32_t *)count += x->window != NULL;
@@ -156,6 +171,7 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
     if (select != first) {
         sdb__resolve_compound_order(r, select);
         sdb__resolve_compound_types(r, select);
+        if (!select->is_standard) spread_collations(chain, arm_count);
         take_names(r->p, chain, arm_count);
     }
     sdb__collation_check_clauses(r, select);

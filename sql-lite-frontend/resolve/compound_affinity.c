@@ -114,6 +114,7 @@ static void copy_affinities(struct fact *to, const struct select *from)
         to[i].affinity = from->columns[i].affinity;
         to[i].strict = from->columns[i].strict;
         to[i].needs_real = from->columns[i].needs_real;
+        if (from->is_standard) to[i].collation = from->columns[i].collation; /* of any arm */
     }
 }
 

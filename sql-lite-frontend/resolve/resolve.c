@@ -12,8 +12,9 @@
 #include "sql-lite-frontend/exec/builtin.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
-#include "sql-lite-frontend/resolve/failed_values.h"
+#include "sql-lite-frontend/resolve/from_columns.h"
 #include "sql-lite-frontend/resolve/grouped_columns.h"
+#include "sql-lite-frontend/resolve/message_loss.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
 #include "sql-lite-frontend/resolve/real_digits.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
@@ -25,126 +26,30 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
 
 /* ---- names of columns --------------------------------------------------------------------- */
 
-static const char *name_of(const struct source *source)
-{
-    return source->alias ? source->alias : source->name;
-}
-
-/* The database of a column's table; NULL: it is of a select. */
-static const char *schema_of(const struct source *source, const struct fact *fact)
-{
-    if (fact->table) return fact->schema;
-    return source->table ? source->table->schema : NULL;
-}
-
-/* May a column be the one that [[schema.]table.]name means? */
-static bool is_of(const struct source *source, const struct fact *fact, const struct expr *x)
-{
-    const char *name = fact->table ? fact->table : name_of(source);
-    const char *schema = x->schema ? schema_of(source, fact) : NULL;
-
-    if (!x->table) return !fact->merged;
-    if (schema && sdb__name_compare(schema, x->schema) != 0) return false;
-    return name && sdb__name_compare(name, x->table) == 0;
-}
-
-static bool is_called(const struct fact *fact, const char *name, bool hidden)
-{
-    if (fact->hidden != hidden) return false;
-    if (hidden && !fact->is_argument) return sdb__name_is_rowid(name);
-    return !((*fact->name ^ *name) & ~('a' ^ 'A')) && sdb__name_compare(fact->name, name) == 0;
-}
-
-/* Takes over what a column is. */
-static void take_column(struct expr *x, const struct source *source, unsigned column)
-{
-    struct fact *fact = &source->columns[column];
-
-    fact->used = true;
-    if (source->with && column < source->with->fact_count) source->with->facts[column].used = true;
-    x->kind = EXPR_COLUMN;
-    x->source = source->number;
-    x->column = (int)column;
-    x->affinity = fact->affinity;
-    x->collation = fact->collation;
-    x->strict = fact->strict;
-    x->keeps_fraction = fact->keeps_fraction;
-    x->is_mixed_member = fact->is_mixed_member;
-    x->param_type = fact->param_type;
-    x->name = fact->hidden && !fact->is_argument ? "rowid" : fact->name;
-}
-
-/* The same for one whose value is wanted: it may have to be nothing. */
-static void read_column(struct resolver *r, struct expr *x, const struct source *source,
-                        unsigned column)
-{
-    take_column(x, source, column);
-    if (!sdb__ask_column(r, source, column, x->at))
-        *x = (struct expr){.kind = EXPR_VALUE, .at = x->at, .value = value_null()};
-}
-
-struct expr *sdb__source_column(struct parse *p, const struct source *source, unsigned column)
-{
-    struct expr *x = sdb__parse_alloc(p, sizeof *x);
-
-    take_column(x, source, column);
-    return x;
-}
-
-/* Looks for a column in the sources of one select. Returns how many there are. */
+/* Turns `x` into the column that it names in `core`, if any. Returns how many there are. */
 static unsigned find_column(struct resolver *r, struct expr *x, struct select *core,
                             bool hidden)
 {
-    const struct source *found = NULL;
-    unsigned count = 0, at = 0;
+    struct column_lookup lookup = {0};
 
-    for (const struct source *s = core->from.first; s; s = s->next)
-        for (unsigned i = 0; i < s->column_count; i++) {
-            if (!is_called(&s->columns[i], x->name, hidden) ||
-                !is_of(s, &s->columns[i], x))
-                continue;
-            if (s->columns[i].is_argument && core->resolving_args && !x->table) continue;
-            if (found == s && !source_is_group(s)) continue; /* the first of two is meant */
-            if (found && s->columns[i].merged && (s->using.first || s->natural)) continue;
-            if (!count++) {
-                found = s;
-                at = i;
-            }
-        }
-    if (count) read_column(r, x, found, at);
-    return count;
+    sdb__column_lookup(r, x, core, hidden, &lookup);
+    if (lookup.count) sdb__column_read(r, x, core, &lookup, true);
+    return lookup.count;
 }
 
-/*
- * A column that joins have merged, in front of source `end`: after a RIGHT JOIN it is the right
- * one's, after a FULL JOIN that of the first table that has a row.
- */
-static void merge_column(struct resolver *r, struct expr *x, const struct select *core,
-                         const struct source *end)
+/* The same for a name that is written in the statement, which must not be ambiguous. */
+static APART bool resolve_column(struct resolver *r, struct expr *x, struct select *core)
 {
-    const struct source *s = core->from.first;
-    const char *name = x->name;
-    bool exists;
+    struct column_lookup lookup = {0};
 
-    while (s && s->number != x->source) s = s->next;
-    for (s = s ? s->next : NULL; s && s != end; s = s->next)
-        for (unsigned i = 0; s->join & JOIN_RIGHT && i < s->column_count; i++) {
-            struct expr *own = sdb__parse_alloc(r->p, sizeof *own);
-            struct expr *other = sdb__parse_alloc(r->p, sizeof *other);
-
-            if (!s->columns[i].merged || sdb__name_compare(s->columns[i].name, name) != 0) continue;
-            *own = *x;
-            read_column(r, other, s, i);
-            if (!(s->join & JOIN_LEFT)) { /* there is a row of the right one always */
-                *x = *other;
-                continue;
-            }
-            *x = (struct expr){.kind = EXPR_CALL, .name = "coalesce", .at = x->at};
-            x->function = sdb__function_find(NULL, x->name, 2, &exists);
-            x->list = sdb__parse_add(r->p, x->list, own, (struct token){0});
-            x->list = sdb__parse_add(r->p, x->list, other, (struct token){0});
-            sdb__resolve_strict(r, x);
-        }
+    sdb__column_lookup(r, x, core, false, &lookup);
+    if (!lookup.count) sdb__column_lookup(r, x, core, true, &lookup);
+    if (!lookup.count) return false;
+    if (lookup.count > 1) sdb__column_fail_ambiguous(r->p, x);
+    sdb__watch_column(r, lookup.first.source, (int)lookup.first.column, x->at);
+    sdb__watch_qualifier(r, lookup.first.source, x);
+    sdb__column_read(r, x, core, &lookup, true);
+    return true;
 }
 
 static bool is_plain(void *context, struct expr *x)
@@ -232,16 +137,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
 
     if (x->is_standard && core && find_standard_alias(r, x, core)) return;
     for (struct select *s = core; s; s = s->outer) {
-        unsigned count = find_column(r, x, s, false);
-
-        if (count > 1)
-            sdb__parse_fail(r->p, SDB_INVALID, x->at, "ambiguous column name: %s%s%s", x->table
-                            ? x->table : "", x->table ? "." : "", x->name);
-        if (count) sdb__watch_name(r, x, s);
-        if (count && !x->table && x->kind == EXPR_COLUMN) merge_column(r, x, s, NULL);
-        if (count) sdb__check_failed_column(r, x, s);
-        if (count || find_column(r, x, s, true) ||
-            (!s->resolving_result && find_alias(r, x, s))) {
+        if (resolve_column(r, x, s) || (!s->resolving_result && find_alias(r, x, s))) {
             sdb__with_reaches(core, s);
             return;
         }
@@ -277,6 +173,68 @@ void sdb__resolve_column_name(struct resolver *r, struct expr *x, struct select 
     if (x->kind == EXPR_NAME && !x->star) resolve_name(r, x, core);
 }
 
+/* ---- subqueries ------------------------------------------------------------------------------ */
+
+/* a IN (SELECT b COLLATE c): a COLLATE c IN … */
+static void take_collation(struct parse *p, struct expr **at, const struct expr *result)
+{
+    bool own, other;
+    enum ordered_text how = sdb__expr_collation(result, &other);
+    struct expr *left = *at;
+
+    if (!other || sdb__expr_collation(left, &own) == how || own) return;
+    *at = sdb__parse_alloc(p, sizeof *left);
+    **at = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)how, .left = left,
+                         .at = left->at};
+}
+
+/* The same for each value of a row. */
+static void take_collations(struct parse *p, struct expr *x)
+{
+    const struct rows *values = x->select->values;
+    const struct item *result = values ? values->items.first : x->select->result.first;
+
+    if (x->left->kind != EXPR_ROW) {
+        take_collation(p, &x->left, result->expr);
+        return;
+    }
+    for (struct item *i = x->left->list.first; i && result; i = i->next, result = result->next)
+        take_collation(p, &i->expr, result->expr);
+}
+
+void sdb__resolve_subquery(struct resolver *r, struct expr *x, struct select *core)
+{
+    unsigned count = x->kind == EXPR_IN && x->left->kind == EXPR_ROW ? x->left->list.count : 1;
+
+    if (x->kind == EXPR_IN && x->column && count > 1)
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "a row value allows only = ANY and <> ALL");
+    if (x->among) count = x->among;
+    /* several may be of one SELECT: they are copies of its expression */
+    if (!x->select->names)
+        sdb__resolve_select(r, x->select, core, core ? core->names : NULL);
+    sdb__message_loss_check_subquery(r->p, x);
+    if (r->p->status != SDB_OK || (x->kind == EXPR_IN && core && core->resolving_idle)) return;
+    if (x->kind == EXPR_EXISTS) {
+        if (x->select->before) return;
+        x->select->order = (struct items){0}; /* neither changes whether there is a row */
+        x->select->distinct = false; /* (and OFFSET counts equal ones, as in SQLite) */
+    } else if (x->select->column_count != count)
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "sub-select returns %u columns - expected %u",
+                        x->select->column_count, count);
+    else if (x->kind == EXPR_IN && (!x->select->values || !x->select->values->next))
+        take_collations(r->p, x);
+}
+
+void sdb__resolve_subquery_width(struct resolver *r, struct expr *x, struct select *core)
+{
+    if (!x || x->kind != EXPR_SELECT || x->among || x->select->names) return;
+    for (const struct item *i = x->select->result.first; i; i = i->next)
+        if (i->expr->kind == EXPR_NAME && i->expr->star) {
+            sdb__resolve_select(r, x->select, core, core ? core->names : NULL);
+            return;
+        }
+}
+
 /* ---- expressions -------------------------------------------------------------------------- */
 
 void sdb__resolve_items(struct resolver *r, const struct items *items, struct select *core)
@@ -299,6 +257,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
         if (r->p->status != SDB_OK) return;
     }
     if (x->op == OP_AND) sdb__resolve_between(r->p, x, false);
+    sdb__resolve_row_truths(r, x, core);
     sdb__resolve_rows(r->p, x);
     if (r->p->status != SDB_OK) return;
     sdb__collation_resolve_or_mark(r, x);
@@ -367,66 +326,6 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
 
 /* ---- joins -------------------------------------------------------------------------------- */
 
-/* The column that both sides have: the left one's source is the first that has it. */
-static bool find_left(const struct select *core, const struct source *right, const char *name,
-                      struct expr *out)
-{
-    for (const struct source *s = core->from.first; s != right; s = s->next)
-        for (unsigned i = 0; i < s->column_count; i++)
-            if ((!s->columns[i].hidden || (s->columns[i].is_argument && !right->natural)) &&
-                !s->columns[i].merged && sdb__name_compare(s->columns[i].name, name) == 0) {
-                take_column(out, s, i);
-                return true;
-            }
-    return false;
-}
-
-static void join_by(struct resolver *r, struct select *core, struct source *right, unsigned column,
-                    enum expr_op op)
-{
-    struct fact *fact = &right->columns[column];
-    struct expr *x = sdb__parse_alloc(r->p, sizeof *x), *y = sdb__parse_alloc(r->p, sizeof *y);
-
-    if (r->p->status != SDB_OK || !find_left(core, right, fact->name, x)) return;
-    merge_column(r, x, core, right);
-    take_column(y, right, column);
-    sdb__check_failed_column(r, x, core);
-    sdb__check_failed_column(r, y, core);
-    fact->merged = true;
-    x = sdb__parse_binary(r->p, op, x, y);
-    sdb__resolve_strict(r, x);
-    right->on = right->on ? sdb__parse_binary(r->p, OP_AND, right->on, x) : x;
-}
-
-static void resolve_join(struct resolver *r, struct select *core, struct source *right)
-{
-    for (const struct item *name = right->using.first; name; name = name->next) {
-        struct expr left = {.at = name->at};
-        const struct item *same = right->using.first;
-        unsigned i = 0;
-
-        while (sdb__name_compare(same->name, name->name) != 0) same = same->next;
-        if (same != name) continue; /* it is named twice */
-        while (i < right->column_count &&
-               (right->columns[i].merged ||
-                sdb__name_compare(right->columns[i].name, name->name) != 0))
-            i++;
-        if (i == right->column_count || !find_left(core, right, name->name, &left)) {
-            sdb__watch_miss(r);
-            sdb__parse_fail(r->p, SDB_INVALID, name->at,
-                            "cannot join using column %s - column not present in both tables",
-                            name->name);
-            return;
-        }
-        sdb__watch_name(r, &left, core);
-        sdb__watch_column(r, right, (int)i, name->at);
-        join_by(r, core, right, i, right->match == JOIN_ASOF && !name->next ? OP_GE : OP_EQ);
-    }
-    for (unsigned i = 0; right->natural && i < right->column_count; i++)
-        if (!right->columns[i].hidden && !right->columns[i].merged)
-            join_by(r, core, right, i, OP_EQ);
-}
-
 /* Joins are resolved before any name: a column that is merged later is one and the same. */
 static void resolve_from(struct resolver *r, struct select *core)
 {
@@ -438,7 +337,7 @@ static void resolve_from(struct resolver *r, struct select *core)
         if (s->column_aliases) sdb__resolve_column_aliases(r, s);
         if (s->next && s->match < JOIN_SEMI) continue;
         for (; unjoined != s->next && r->p->status == SDB_OK; unjoined = unjoined->next)
-            resolve_join(r, core, unjoined);
+            sdb__resolve_using(r, core, unjoined);
         if (s->match >= JOIN_SEMI && r->p->status == SDB_OK) sdb__resolve_semi_join(r, core, s);
     }
 }
@@ -452,115 +351,13 @@ void sdb__resolve_source_terms(struct resolver *r, struct source *s, struct sele
     if (s->table) sdb__resolve_table_args(r, s);
 }
 
-/* ---- results ------------------------------------------------------------------------------ */
-
-/* FROM t, t: nobody can say which one t.a is, unless they are joined by it. */
-static bool is_twice(const struct select *core, const struct source *source, unsigned column)
-{
-    if (!source->table || source->alias || source->columns[column].merged) return false;
-    for (const struct source *s = core->from.first; s; s = s->next)
-        if (s != source && s->table == source->table && !s->alias && !s->columns[column].merged)
-            return true;
-    return false;
-}
-
-static struct items add_starred(struct parse *p, struct items list, struct expr *x,
-                                const char *name, bool merged)
-{
-    list = sdb__parse_add(p, list, x, (struct token){0});
-    list.last->name = name;
-    list.last->is_star = true;
-    list.last->merged = merged;
-    return list;
-}
-
-/* In front of a RIGHT JOIN table.* has a column that a later join merges as its bare name means. */
-static void merge_starred(struct resolver *r, struct expr *x, struct select *core,
-                          const struct source *source)
-{
-    struct expr bare = {.kind = EXPR_NAME, .name = x->name, .at = x->at};
-    bool has_right = false, is_merged = false;
-
-    for (const struct source *s = source->next; s; s = s->next) {
-        has_right = has_right || s->join & JOIN_RIGHT;
-        for (unsigned i = 0; (s->using.first || s->natural) && i < s->column_count; i++)
-            if (s->columns[i].merged && is_called(&s->columns[i], x->name, false)) is_merged = true;
-    }
-    if (!has_right || !is_merged || find_column(r, &bare, core, false) != 1) return;
-    if (bare.kind == EXPR_COLUMN) merge_column(r, &bare, core, NULL);
-    *x = bare;
-}
-
-/* Puts the columns of * in its place. */
-static struct items expand(struct resolver *r, const struct expr *star, struct select *core)
-{
-    struct items list = {0};
-
-    for (const struct source *s = core->from.first; s; s = s->next)
-        for (unsigned i = 0; i < s->column_count; i++) {
-            struct fact *fact = &s->columns[i];
-            const struct item *modifier;
-            struct expr *x, own;
-
-            if (fact->hidden || (!is_of(s, fact, star) && !core->grouped)) continue;
-            if (is_twice(core, s, i)) {
-                sdb__parse_fail(r->p, SDB_INVALID, star->at,
-                                "ambiguous column name: %s.%s", s->table->name,
-                                fact->name);
-                return list;
-            }
-            sdb__watch_star(r, s, star);
-            modifier = star->list.first ? sdb__star_modifier(r, star, core, s, i) : NULL;
-            if (modifier && modifier->expr->left)
-                list = add_starred(r->p, list, modifier->expr->left, fact->name, false);
-            if (modifier && (modifier->expr->left || !modifier->name)) continue;
-            x = sdb__parse_alloc(r->p, sizeof *x);
-            x->at = star->at;
-            read_column(r, x, s, i);
-            x->schema = schema_of(s, fact);
-            x->table = fact->table ? fact->table : name_of(s);
-            own = *x;
-            if (!star->table && !fact->merged && x->kind == EXPR_COLUMN)
-                merge_column(r, x, core, NULL);
-            if (star->table && x->kind == EXPR_COLUMN) merge_starred(r, x, core, s);
-            sdb__check_failed_column(r, x, core);
-            sdb__check_failed_column(r, &own, core);
-            list = add_starred(r->p, list, x, modifier ? modifier->name : fact->name, fact->merged);
-            if (!core->grouped || r->p->status != SDB_OK || sdb__expr_same(x, &own)) continue;
-            x = sdb__expr_copy(r->p, &own); /* table.name is not what the join made of it */
-            list = add_starred(r->p, list, x, fact->name, true);
-        }
-    if (!list.count && !star->list.first) list = sdb__expand_struct_star(r->p, star, core);
-    if (star->list.first)
-        sdb__star_check_modifiers(r, star);
-    else if (!list.count && star->table)
-        sdb__parse_fail(r->p, SDB_INVALID, star->at, "no such table: %s", star->table);
-    else if (!list.count)
-        sdb__parse_fail(r->p, SDB_INVALID, star->at, "no tables specified");
-    return list;
-}
-
-static void expand_stars(struct resolver *r, struct select *core)
-{
-    struct items list = {0};
-
-    for (struct item *i = core->result.first, *next; i && r->p->status == SDB_OK; i = next) {
-        struct items more = {i, i, 1};
-
-        next = i->next;
-        i->next = NULL;
-        if (i->expr->star && i->expr->kind == EXPR_NAME) more = expand(r, i->expr, core);
-        if (more.count) list = sdb__parse_append(list, more);
-    }
-    if (core->result.count && !list.count)
-        sdb__parse_fail(r->p, SDB_INVALID, core->at, "EXCLUDE leaves no result columns");
-    core->result = list;
-}
-
 /* ---- a select ----------------------------------------------------------------------------- */
 
 void sdb__resolve_arm(struct resolver *r, struct select *core)
 {
+    const struct fact *labels = NULL;
+    const char **written;
+
     core->resolving_result = true;
     sdb__resolve_values(r, core);
     for (struct rows *row = core->values; row; row = row->next) {
@@ -575,7 +372,9 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     resolve_from(r, core);
     if (r->p->status != SDB_OK) return;
     sdb__type_note_sources(core);
-    expand_stars(r, core);
+    if (core->grouped) labels = sdb__group_expand(r, core);
+    else sdb__expand_stars(r, core);
+    written = sdb__written_names(r, core);
     if (r->p->status != SDB_OK) return;
     core->may_aggregate = core->may_window = true;
     if (core->is_standard && !core->is_stored) sdb__type_passed_params(r->p, &core->result);
@@ -601,6 +400,8 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     if (core->is_standard) sdb__check_grouped_columns(r->p, core);
     sdb__type_select_clauses(r->p, core);
     if (r->p->status == SDB_OK) sdb__resolve_facts(r, core);
+    if (r->p->status == SDB_OK && labels) sdb__group_label(core, labels);
+    if (r->p->status == SDB_OK && written) sdb__name_as_written(core, written);
 }
 
 void sdb__resolve_over(struct resolver *r, struct expr *x, struct select *over)
@@ -649,7 +450,7 @@ void sdb__resolve_apart(struct source *row)
 void sdb__resolve_results(struct resolver *r, struct select *over)
 {
     over->resolving_result = true;
-    expand_stars(r, over);
+    sdb__expand_stars(r, over);
     if (r->p->status != SDB_OK) return;
     sdb__resolve_items(r, &over->result, over);
     sdb__resolve_result_params(r, over);

@@ -34,12 +34,14 @@ struct resolver {
     struct nesting at, deepest; /* where it is; how far down it has been */
     unsigned view_count;        /* that were read */
     const struct open_view *views; /* within which it is, the innermost first */
+    unsigned view_queries;      /* `at.queries` where the innermost view was entered */
     bool has_named;             /* the view in which a mistake is */
     bool is_definition; /* of a table or an index: files have what that has computed */
     bool is_aside;      /* made by resolver_aside */
     bool has_digit_booleans; /* as in struct typing */
     bool is_materialized;    /* the query of a materialized view, whose results are stored */
     bool is_maintained;      /* that view is maintained: a write recomputes rows to find them */
+    bool only_describes; /* the columns of a view are listed, and its query is not run */
     bool builtins_only; /* the library wrote this query: ignore user-defined functions */
     struct with *with; /* whose select is resolved next */
     struct watching *watch; /* NULL: nobody */
@@ -92,12 +94,12 @@ bool sdb__ask_has_ignored(const struct statement *statement, int database, uint3
 bool sdb__reindex_selects(const struct sdb_sql *sql, const struct statement *s,
                           const struct index *index);
 
-/* Tells whoever watches of a source, a column at some place, table.*, a name that was resolved. */
+/* Tells whoever watches of a source, a column at some place, a qualifier, a resolved name. */
 void sdb__watch_source(const struct resolver *r, const struct source *source);
 void sdb__watch_column(const struct resolver *r, const struct source *source, int column,
                        uint32_t at);
-void sdb__watch_star(const struct resolver *r, const struct source *source,
-                     const struct expr *star);
+void sdb__watch_qualifier(const struct resolver *r, const struct source *source,
+                          const struct expr *x);
 void sdb__watch_name(const struct resolver *r, const struct expr *x, const struct select *core);
 /* Of a column that INSERT or UPDATE writes to; of a name that means nothing. */
 void sdb__watch_target(const struct resolver *r, const struct source *source, int column,
@@ -192,6 +194,12 @@ void sdb__resolve_values(struct resolver *r, struct select *core);
 const char *sdb__values_column_name(struct parse *p, unsigned number);
 /* What the columns of a select are, and are called (results.c). */
 void sdb__resolve_facts(struct resolver *r, struct select *core);
+/*
+ * For each unresolved result that is only a name, that name. NULL: this query does not need them.
+ * Once the facts exist, the second function names the columns by them.
+ */
+const char **sdb__written_names(struct resolver *r, const struct select *core);
+void sdb__name_as_written(struct select *core, const char *const *names);
 /* Gives each column whose name is that of one before it another: name:1 */
 void sdb__facts_tell_apart(struct parse *p, struct fact *facts, unsigned count);
 /*
@@ -211,6 +219,8 @@ static inline int resolver_only(int database)
     return database == DATABASE_TEMP ? 0 : database + 1;
 }
 
+/* In (a, b) IS (TRUE, 1), TRUE is a value. Resolves such words before the row is taken apart. */
+void sdb__resolve_row_truths(struct resolver *r, struct expr *x, struct select *core);
 /* (a, b) = (c, d) and the like become comparisons of their values. */
 void sdb__resolve_rows(struct parse *p, struct expr *x);
 /* What the types of STRICT tables mean for an operation that was resolved (resolve_strict.c). */

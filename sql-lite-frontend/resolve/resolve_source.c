@@ -33,6 +33,12 @@ bool sdb__view_is_open(const struct resolver *r, const struct table *view)
     return false;
 }
 
+/* ALTER TABLE and the catalog resolve views only for their names, also while views are disabled. */
+static bool may_run(const struct resolver *r)
+{
+    return !r->watch && !r->only_describes && !r->schema->sql->is_judging;
+}
+
 static bool may_open(struct resolver *r, const struct source *source, const struct table *view)
 {
     if (sdb__view_is_open(r, view)) {
@@ -40,7 +46,8 @@ static bool may_open(struct resolver *r, const struct source *source, const stru
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "view %s is circularly defined", view->name);
         return false;
     }
-    if (!session_has(r->schema->sql, SDB_FEATURE_VIEWS) && view->database != DATABASE_TEMP) {
+    if (!session_has(r->schema->sql, SDB_FEATURE_VIEWS) && view->database != DATABASE_TEMP &&
+        may_run(r)) {
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "access to view \"%s\" prohibited",
                         view->name);
         return false;
@@ -67,6 +74,7 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
                              .only = MUTANT(view_reads_temporary_tables)
                                          ? 0 : resolver_only(view->database),
                              .at = r->at, .view_count = r->view_count + 1,
+                             .view_queries = r->at.queries, .only_describes = r->only_describes,
                              .views = &(struct open_view){r->views, view}, .unseen = r->unseen,
                              .guard = MUTANT(view_read_unasked) ? NULL : r->guard,
                              .within = view->name, .watch = r->watch ? &within : NULL,
@@ -141,9 +149,22 @@ static void take_facts(struct resolver *r, struct source *source, const struct f
     for (unsigned i = 0; source->columns && i < count; i++) {
         source->columns[i] = facts[i];
         source->columns[i].used = false;
-        if (!source_is_group(source)) source->columns[i].table = NULL;
+        source->columns[i].merged = false;
     }
     if (!source_is_group(source)) sdb__facts_tell_apart(r->p, source->columns, count);
+}
+
+/* In SQLite's dialect, a compound that is read as a table has the collations of its first arm. */
+static void take_select(struct resolver *r, struct source *source)
+{
+    const struct select *select = source->select, *first = select;
+
+    take_facts(r, source, select->columns, select->column_count);
+    if (r->p->status != SDB_OK || !select->before || select->is_standard) return;
+    while (first->before) first = first->before;
+    for (unsigned i = 0; i < source->column_count; i++)
+        if (!strict_is_own(source->columns[i].strict))
+            source->columns[i].collation = first->columns[i].collation;
 }
 
 /* INDEXED BY names one of the table's; or its own key, which is to say NOT INDEXED. */
@@ -347,7 +368,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
     if (source->with)
         take_facts(r, source, source->with->facts, source->with->fact_count);
     else if (source->select)
-        take_facts(r, source, source->select->columns, source->select->column_count);
+        take_select(r, source);
     else
         take_table(r, source, table);
 }
@@ -356,7 +377,7 @@ const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schem
                                      const struct table *view, unsigned *out_count)
 {
     struct parse own = {.arena = p->arena};
-    struct resolver r = {.p = &own, .schema = schema};
+    struct resolver r = {.p = &own, .schema = schema, .only_describes = true};
     struct source *source = sdb__parse_alloc(p, sizeof *source);
 
     sdb__status_aside_begin();

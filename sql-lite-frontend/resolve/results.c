@@ -56,7 +56,7 @@ static bool hands_on(const struct select *core)
 static void name_rowid(const struct resolver *r, struct fact *fact, const struct fact *from)
 {
     if (r->at.queries <= 1 && !r->views && is_number(from) && fact_is_rowid(from) &&
-        from->of_column >= 0)
+        !from->table && from->of_column >= 0)
         fact->name = from->of->columns[from->of_column].name;
 }
 
@@ -136,16 +136,53 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
             fact->collation = core->before->columns[count].collation; /* the first one's counts */
             fact->has_collation = true;
         }
-        if (i->expr->kind == EXPR_COLUMN) {
-            fact->schema = i->expr->schema;
-            fact->table = i->expr->table;
-        }
-        fact->merged = core->grouped && i->merged;
     }
     if (core->values) sdb__resolve_values_types(r, core);
     if (core->values && r->p->status == SDB_OK) sdb__affinity_of_values(core);
     if (!core->before && r->p->status == SDB_OK) sdb__type_param_columns(r->p, core);
     count_lists(r->p, core);
+}
+
+/*
+ * SQLite names the columns of a subquery or CTE before it resolves them, so `b.id` in a join in
+ * parentheses gives "id" and `oid` gives "oid". The standard dialect needs the written name only
+ * for the merged column of a FULL JOIN, which is not a column once it is resolved.
+ */
+const char **sdb__written_names(struct resolver *r, const struct select *core)
+{
+    const char **names = NULL;
+    unsigned position = 0;
+
+    if (!core->is_standard && r->at.queries <= r->view_queries + 1) return NULL;
+    for (const struct item *i = core->result.first; i; i = i->next, position++) {
+        const struct expr *x = i->expr;
+
+        while (x->kind == EXPR_COLLATE && !core->is_standard) x = x->left;
+        if (i->name || x->kind != EXPR_NAME || (core->is_standard && x->table)) continue;
+        if (!names) names = (const char **)sdb__parse_array(r->p, core->result.count, sizeof *names);
+        if (!names) return NULL;
+        names[position] = x->name;
+    }
+    return names;
+}
+
+void sdb__name_as_written(struct select *core, const char *const *names)
+{
+    const struct item *item = core->result.first;
+
+    for (unsigned i = 0; item; i++, item = item->next)
+        if (names[i] && item->expr->kind != EXPR_VALUE &&
+            (!core->is_standard || expr_unchecked(item->expr)->kind != EXPR_COLUMN))
+            core->columns[i].name = names[i];
+}
+
+/* The length of a name without a suffix such as ":1". */
+static size_t stem_length(const char *name)
+{
+    const char *colon = strrchr(name, ':');
+
+    return colon && !colon[1 + strspn(colon + 1, "0123456789")] ? (size_t)(colon - name)
+                                                                : strlen(name);
 }
 
 static bool has_name(const struct fact *facts, unsigned count, const char *name)
@@ -167,7 +204,8 @@ void sdb__facts_tell_apart(struct parse *p, struct fact *facts, unsigned count)
             char *other = sdb__parse_array(p, size, 1);
 
             if (!other) return;
-            (void)snprintf(other, size, "%s:%u", name, tries <= IN_TURN ? tries : tries + i);
+            (void)snprintf(other, size, "%.*s:%u", (int)stem_length(name), name,
+                           tries <= IN_TURN ? tries : tries + i);
             facts[i].name = other;
         }
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* rowvalue.c: comparisons of rows of values, as comparisons of what is in them; and IS TRUE. */
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 /* An operator in the dialect of its operands. */
@@ -111,6 +112,20 @@ static bool is_no_call(void *context, struct expr *x)
 static void look_for_none(struct parse *p, struct expr *x)
 {
     if (sdb__expr_walk(x->left, is_no_call, NULL)) x->left = sdb__parse_alloc(p, sizeof *x->left);
+}
+
+void sdb__resolve_row_truths(struct resolver *r, struct expr *x, struct select *core)
+{
+    if (x->kind != EXPR_BINARY || (x->op != OP_IS && x->op != OP_IS_NOT) ||
+        x->right->kind != EXPR_ROW)
+        return;
+    for (const struct item *i = x->right->list.first; i; i = i->next) {
+        struct expr *word = i->expr;
+
+        while (word->kind == EXPR_COLLATE) word = word->left;
+        if (word->kind == EXPR_NAME && !word->star && sdb__words_contain("true false", word->name))
+            sdb__resolve_column_name(r, word, core);
+    }
 }
 
 void sdb__resolve_rows(struct parse *p, struct expr *x)

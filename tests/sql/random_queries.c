@@ -8,6 +8,8 @@
  *
  * With RANDOM_TABLES=rows or columns, the tables have no keys or indexes, and in the second case
  * ENGINE = COLUMN. Both must give the same output (tests/models/column/column.sh).
+ * With RANDOM_FORMS=1, the tables and queries are those of random_forms.c. The names of the result
+ * columns are then part of the answer.
  *
  * Idea: a small grammar, over some small tables in which values repeat, are missing, and have types
  *   that their columns did not ask for. After each EACH queries there are other tables. Rows are
@@ -23,6 +25,7 @@
 #include <string.h>
 
 #include "sql-lite-frontend/sqlite3/abi.h"
+#include "tests/sql/random_forms.h"
 #include "tests/sql/random_text.h"
 
 enum { EACH = 200, TABLES = 4, COLUMNS = 4, ALIASES = 40, DEEP = 3 };
@@ -39,6 +42,7 @@ struct scope {
 static int next_alias;
 static unsigned names; /* of WITH, that can be read: w0, w1, … */
 static bool only_tells; /* statements are printed instead of run */
+static bool has_forms, is_exact; /* random_forms.h */
 
 /* ---- expressions -------------------------------------------------------------------------- */
 
@@ -495,10 +499,12 @@ static void make_tables(void)
 
 static uint64_t digest(uint64_t of, const char *bytes, int count)
 {
+    while (has_forms && !is_exact && count && bytes[count - 1] == ' ') count--; /* as RTRIM */
     for (int i = 0; i < count; i++) {
         uint8_t byte = (uint8_t)bytes[i];
 
-        of = (of ^ (byte >= 'A' && byte <= 'Z' ? byte | 0x20 : byte)) * UINT64_C(0x100000001b3);
+        of = (of ^ (!is_exact && byte >= 'A' && byte <= 'Z' ? byte | 0x20 : byte)) *
+             UINT64_C(0x100000001b3);
     }
     return of;
 }
@@ -512,7 +518,7 @@ static uint64_t digest_value(sqlite3_stmt *stmt, int i, uint64_t of)
     int type = sqlite3_column_type(stmt, i);
     char real[40];
 
-    if (type == SQLITE_FLOAT) {
+    if (type == SQLITE_FLOAT && !is_exact) {
         (void)snprintf(real, sizeof real, "%.9g", sqlite3_column_double(stmt, i) + 0.0);
         return digest(of, real, (int)strlen(real)) * 31 + SQLITE_INTEGER;
     }
@@ -520,6 +526,17 @@ static uint64_t digest_value(sqlite3_stmt *stmt, int i, uint64_t of)
     return digest(of, (const char *)sqlite3_column_text(stmt, i), sqlite3_column_bytes(stmt, i)) *
                31 +
            (uint64_t)type;
+}
+
+/* SQLite gives the sixth column of one name a random suffix. */
+static void print_names(sqlite3_stmt *stmt)
+{
+    for (int i = 0; i < sqlite3_column_count(stmt); i++) {
+        const char *name = sqlite3_column_name(stmt, i), *colon = strchr(name, ':');
+        const bool is_random = colon && strtoul(colon + 1, NULL, 10) > 4;
+
+        (void)printf("%.*s|", (int)(is_random ? (size_t)(colon - name) : strlen(name)), name);
+    }
 }
 
 static void answer(void)
@@ -538,12 +555,27 @@ static void answer(void)
         sum += row * (row >> 32 | 1); /* whatever their order */
         rows++;
     }
-    (void)sqlite3_finalize(stmt);
     if (code == SQLITE_DONE)
-        (void)printf("%llu\t%016llx\t%s\n", (unsigned long long)rows, (unsigned long long)sum,
-                     text);
+        (void)printf("%llu\t%016llx", (unsigned long long)rows, (unsigned long long)sum);
     else
-        (void)printf("failed\t-\t%s\n", text);
+        (void)printf("failed\t-");
+    if (code == SQLITE_DONE && has_forms) print_names(stmt);
+    (void)printf("\t%s\n", text);
+    (void)sqlite3_finalize(stmt);
+}
+
+static void make_forms(uint64_t seed, uint64_t number)
+{
+    const char *keyless = getenv("RANDOM_TABLES");
+
+    size = 0;
+    if (number % EACH == 0) {
+        add("%s", random_forms_tables(seed, number, !keyless,
+                                      keyless && strcmp(keyless, "columns") == 0));
+        run();
+        size = 0;
+    }
+    add("%s", random_forms_query(seed, number, &is_exact));
 }
 
 int main(int argc, char **argv)
@@ -557,12 +589,14 @@ int main(int argc, char **argv)
     if (argc == 4) wanted = strtoul(argv[3], NULL, 10);
     if (wanted) count = wanted;
     only_tells = wanted > 0;
+    has_forms = getenv("RANDOM_FORMS") != NULL;
     if (sqlite3_open(":memory:", &db) != SQLITE_OK) return 1;
     if (!only_tells) (void)printf("# %s\n", sqlite3_sourceid());
     for (unsigned long i = wanted ? (wanted - 1) / EACH * EACH : 0; i < count; i++) {
         shake(strtoull(argv[1], NULL, 10), i);
-        if (i % EACH == 0) make_tables();
-        make_query();
+        if (has_forms) make_forms(strtoull(argv[1], NULL, 10), i);
+        if (!has_forms && i % EACH == 0) make_tables();
+        if (!has_forms) make_query();
         if (!only_tells)
             answer();
         else if (i + 1 == wanted)
