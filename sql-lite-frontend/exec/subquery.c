@@ -140,7 +140,8 @@ static sdb_status may_be_one(struct subquery *q, struct eval *e, const struct va
             int order;
 
             if (x.type == VALUE_NULL || y.type == VALUE_NULL) continue;
-            TRY(sdb__eval_convert(e, (enum affinity)q->affinities[i], &x, &y));
+            TRY(sdb__value_apply(&e->texts, (enum affinity)q->affinities[i], &x)); /* as in a key */
+            TRY(sdb__value_apply(&e->texts, (enum affinity)q->affinities[i], &y));
             TRY(collate_compare(e->run, &x, &y, q->collations[i], &order));
             alike = order == 0;
         }

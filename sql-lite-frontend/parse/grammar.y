@@ -86,6 +86,13 @@ static struct statement *add_constraint(struct parse *p, struct source *table, s
     return s;
 }
 
+static bool may_be_inspection(const struct parse *p, struct token parenthesis)
+{
+    return sdb__phrase_match(parenthesis.text, p->end, "( show tables") ||
+           sdb__phrase_match(parenthesis.text, p->end, "( describe") ||
+           sdb__phrase_match(parenthesis.text, p->end, "( summarize");
+}
+
 static struct select *new_core(struct parse *p, struct select *clauses, struct token at,
                                struct items result, struct sources from)
 {
@@ -310,8 +317,10 @@ from(A) ::= . { A = (struct sources){0}; }
 from(A) ::= FROM sources(L). { A = L; }
 sources(A) ::= source(S) on(X). {
     // As in SQLite, parentheses around the first tables have no effect.
-    if (source_is_group(S) && !S->alias && !p->is_standard) A = S->select->from;
-    else A = sdb__parse_join(p, (struct sources){0}, S, JOIN_INNER);
+    if (source_is_group(S) && S->select->from.count > 1 && !S->alias && !p->is_standard)
+        A = S->select->from;
+    else
+        A = sdb__parse_join(p, (struct sources){0}, S, JOIN_INNER);
     if (X && S->name && !p->is_extended && sdb__name_is_pivot(S->name))
         parse_reject(p, p->last); // (PIVOT t ON …) is for the second pass
     if (X) sdb__parse_fail(p, SDB_INVALID, X->at, "a JOIN clause is required before ON");
@@ -349,7 +358,8 @@ source(A) ::= LATERAL(T) LP select(S) RP alias(L). {
     A->at = PLACE(T);
 }
 source(A) ::= LP(T) sources(L) RP alias(N). {
-    if (L.count == 1) {
+    // (DESCRIBE t) also reads as a table with an alias. The resolver decides by the parentheses.
+    if (L.count == 1 && !(L.first->alias && may_be_inspection(p, T))) {
         A = L.first;
         if (N.size) A->alias = sdb__parse_name(p, N);
     } else {
@@ -359,8 +369,6 @@ source(A) ::= LP(T) sources(L) RP alias(N). {
         A->select->grouped = true;
         A->select->is_standard = p->is_standard;
     }
-    // In the standard dialect, an alias hides the tables inside.
-    if (N.size && p->is_standard && A->select) A->select->grouped = false;
 }
 %type indexed {struct word}
 indexed(A) ::= . { A = (struct word){NOTHING, false}; }

@@ -119,9 +119,9 @@ static void look_in_group(struct resolver *r, const struct expr *x, const struct
     if (is_found || hidden || !x->table || x->schema || !source->alias ||
         sdb__name_compare(source->alias, x->table) != 0)
         return;
-    for (unsigned i = 0; i < source->column_count; i++)
-        if (sdb__name_compare(source->columns[i].name, x->name) == 0)
-            add_column_match(r->p, out, source, i, x->name);
+    const int column = sdb__using_candidate(source, x->name, false);
+
+    if (column >= 0) add_column_match(r->p, out, source, (unsigned)column, x->name);
 }
 
 void sdb__column_lookup(struct resolver *r, const struct expr *x, const struct select *core,
@@ -138,6 +138,14 @@ void sdb__column_fail_ambiguous(struct parse *p, const struct expr *x)
 {
     sdb__parse_fail(p, SDB_INVALID, x->at, "ambiguous column name: %s%s%s",
                     x->table ? x->table : "", x->table ? "." : "", x->name);
+}
+
+bool sdb__column_defer_ambiguity(struct resolver *r)
+{
+    if (r->is_materialized)
+        r->p->typing_advice = "ambiguous column name: a rowid, a hidden column or a column of "
+                              "USING is in several tables; name its table, or use ON";
+    return r->is_materialized;
 }
 
 /* ---- reading ------------------------------------------------------------------------------ */
@@ -341,7 +349,7 @@ static bool join_by_column(struct resolver *r, struct select *core, struct sourc
 
     find_left_operand(r->p, core, right, name, &left);
     if (!left.count) return false;
-    if (left.count > 1 || has_second_column(right, column))
+    if ((left.count > 1 || has_second_column(right, column)) && !sdb__column_defer_ambiguity(r))
         sdb__parse_fail(r->p, SDB_INVALID, at, "ambiguous reference to %s in USING()", name);
     if (r->p->status != SDB_OK) return true;
     if (written) {

@@ -12,7 +12,8 @@
  * SQLite's dialect the facts have unique names such as "id:1", which are also the result names.
  *
  * SQLite refuses some names in a group that can mean only one column. A statement in its dialect
- * does too, but stored text keeps working: see group_has_sqlite_limits().
+ * does too, but stored text keeps working: see group_has_sqlite_limits(). A materialized view has
+ * the standard dialect's order and names, by which its rows are stored.
  */
 #ifndef SDB_SQL_FROM_COLUMNS_H
 #define SDB_SQL_FROM_COLUMNS_H
@@ -43,6 +44,12 @@ static inline bool group_has_sqlite_limits(const struct resolver *r, const struc
     return !core->is_standard && !resolver_is_stored(r) && !r->is_materialized;
 }
 
+/* In the standard dialect, the alias of a group replaces the names of its tables. */
+static inline bool group_hides_tables(const struct source *source)
+{
+    return source_is_group(source) && source->alias && source->select->is_standard;
+}
+
 /* Whether a group leaves this column out of `*`. False for other sources. */
 static inline bool group_omits(const struct source *source, unsigned column)
 {
@@ -60,6 +67,12 @@ void sdb__lookup_append(struct parse *p, struct column_lookup *lookup, const str
                         unsigned column);
 /* Fails the resolver because the name `x` is ambiguous. */
 void sdb__column_fail_ambiguous(struct parse *p, const struct expr *x);
+/*
+ * An ambiguous rowid, hidden column or USING was once the leftmost one, and a materialized view may
+ * hold rows that were computed so. Returns true within such a view, after noting that a new one is
+ * to be refused.
+ */
+bool sdb__column_defer_ambiguity(struct resolver *r);
 /* Turns `x` into the value of the match. With `asks`, the authorizer decides on each column. */
 void sdb__column_read(struct resolver *r, struct expr *x, const struct select *core,
                       const struct column_lookup *lookup, bool asks);

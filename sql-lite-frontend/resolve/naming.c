@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* naming.c: where a text names a table, or a column of it: for ALTER TABLE … RENAME (resolve.h). */
-#include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/resolve/from_columns.h"
 
 static bool is_watched(const struct resolver *r, const struct source *source)
 {
@@ -69,7 +69,7 @@ void sdb__watch_miss(const struct resolver *r)
 void sdb__watch_qualifier(const struct resolver *r, const struct source *source,
                           const struct expr *x)
 {
-    if (!r->watch || !x->table || r->watch->column >= ROWID) return;
+    if (!r->watch || !x->table || r->watch->column >= ROWID || group_hides_tables(source)) return;
     if (source_is_group(source)) {
         for (const struct source *s = source->select->from.first; s; s = s->next)
             sdb__watch_qualifier(r, s, x);

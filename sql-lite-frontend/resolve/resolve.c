@@ -43,9 +43,12 @@ static APART bool resolve_column(struct resolver *r, struct expr *x, struct sele
     struct column_lookup lookup = {0};
 
     sdb__column_lookup(r, x, core, false, &lookup);
-    if (!lookup.count) sdb__column_lookup(r, x, core, true, &lookup);
+    const bool is_hidden = !lookup.count;
+
+    if (is_hidden) sdb__column_lookup(r, x, core, true, &lookup);
     if (!lookup.count) return false;
-    if (lookup.count > 1) sdb__column_fail_ambiguous(r->p, x);
+    if (lookup.count > 1 && !(is_hidden && sdb__column_defer_ambiguity(r)))
+        sdb__column_fail_ambiguous(r->p, x);
     sdb__watch_column(r, lookup.first.source, (int)lookup.first.column, x->at);
     sdb__watch_qualifier(r, lookup.first.source, x);
     sdb__column_read(r, x, core, &lookup, true);
@@ -288,6 +291,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
         core->may_window = may_window;
     }
     if (r->p->status != SDB_OK) return;
+    sdb__resolve_row_collations(r->p, x);
     if (x->kind == EXPR_CALL) sdb__resolve_json(r->p, x, core);
     if (r->schema && r->schema->sql && r->schema->sql->pragmas.real_digits)
         sdb__resolve_real_digits(r, x);

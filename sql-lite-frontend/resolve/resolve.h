@@ -223,6 +223,8 @@ static inline int resolver_only(int database)
 void sdb__resolve_row_truths(struct resolver *r, struct expr *x, struct select *core);
 /* (a, b) = (c, d) and the like become comparisons of their values. */
 void sdb__resolve_rows(struct parse *p, struct expr *x);
+/* Once those are resolved, a COLLATE in a subquery that supplies the row counts as written. */
+void sdb__resolve_row_collations(struct parse *p, struct expr *x);
 /* What the types of STRICT tables mean for an operation that was resolved (resolve_strict.c). */
 void sdb__resolve_strict(struct resolver *r, struct expr *x);
 /* The same, after the rules that depend on the tables that `core` reads. */

@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/func/table/rowsource.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
+#include "sql-lite-frontend/resolve/from_columns.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 #include "sql-lite-frontend/resolve/unknown_function.h"
 
@@ -96,6 +97,8 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
     }
     r->next_source = inner.next_source;
     r->view_count = inner.view_count;
+    if (own.typing_advice && r->is_materialized && !view->materialization)
+        r->p->typing_advice = own.typing_advice;
     if (within.has_missed) sdb__watch_miss(r);
     if (within.is_unsure) r->watch->is_unsure = true;
     if (own.status != SDB_OK) {
@@ -150,6 +153,7 @@ static void take_facts(struct resolver *r, struct source *source, const struct f
         source->columns[i] = facts[i];
         source->columns[i].used = false;
         source->columns[i].merged = false;
+        if (group_hides_tables(source)) source->columns[i].table = NULL;
     }
     if (!source_is_group(source)) sdb__facts_tell_apart(r->p, source->columns, count);
 }

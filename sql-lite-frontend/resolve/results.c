@@ -152,14 +152,17 @@ const char **sdb__written_names(struct resolver *r, const struct select *core)
 {
     const char **names = NULL;
     unsigned position = 0;
+    /* A materialized view is resolved as a subquery, but keeps the names that a statement has. */
+    const unsigned top = r->view_queries + (r->is_materialized && !r->views ? 2 : 1);
 
-    if (!core->is_standard && r->at.queries <= r->view_queries + 1) return NULL;
+    if (!core->is_standard && r->at.queries <= top) return NULL;
     for (const struct item *i = core->result.first; i; i = i->next, position++) {
         const struct expr *x = i->expr;
 
         while (x->kind == EXPR_COLLATE && !core->is_standard) x = x->left;
         if (i->name || x->kind != EXPR_NAME || (core->is_standard && x->table)) continue;
-        if (!names) names = (const char **)sdb__parse_array(r->p, core->result.count, sizeof *names);
+        if (!names)
+            names = (const char **)sdb__parse_array(r->p, core->result.count, sizeof *names);
         if (!names) return NULL;
         names[position] = x->name;
     }

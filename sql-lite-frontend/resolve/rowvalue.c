@@ -151,6 +151,33 @@ void sdb__resolve_rows(struct parse *p, struct expr *x)
         *x = *compare_rows(p, (enum expr_op)x->op, left, right);
 }
 
+/* If `*at` is one column of a subquery's row, and that has a COLLATE, puts the same around it. */
+static void lift_collate(struct parse *p, struct expr **at)
+{
+    struct expr *x = *at;
+    const struct item *result;
+    enum ordered_text how;
+    bool is_written;
+
+    if (x->kind != EXPR_SELECT || x->among < 2) return;
+    result = x->select->values ? x->select->values->last->items.first : x->select->result.first;
+    for (int i = 0; i < x->column; i++) result = result->next;
+    how = sdb__expr_collation(result->expr, &is_written);
+    if (!is_written) return;
+    *at = sdb__parse_alloc(p, sizeof *x);
+    **at = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)how, .left = x, .at = x->at};
+}
+
+void sdb__resolve_row_collations(struct parse *p, struct expr *x)
+{
+    if (x->kind == EXPR_BINARY) {
+        lift_collate(p, &x->left);
+        lift_collate(p, &x->right);
+    }
+    if (x->kind != EXPR_IN || x->left->kind != EXPR_ROW) return;
+    for (struct item *i = x->left->list.first; i; i = i->next) lift_collate(p, &i->expr);
+}
+
 /* As it is read, it is two comparisons that share their left side. */
 static bool is_no_between(void *context, struct expr *x)
 {

@@ -44,13 +44,14 @@ static bool shares_qualifier(const struct select *core, const struct source *sou
 static struct expr *star_column(struct resolver *r, const struct select *core,
                                 const struct source *source, unsigned column, bool is_merged)
 {
-    const bool is_limited = group_has_sqlite_limits(r, core), is_group = source_is_group(source);
+    const bool is_group = source_is_group(source);
+    const bool is_limited = group_has_sqlite_limits(r, is_group ? source->select : core);
     struct expr name = {.kind = EXPR_NAME, .name = source->columns[column].name, .at = core->at};
     struct expr *x = sdb__parse_alloc(r->p, sizeof *x);
     struct column_lookup lookup = {0};
 
     is_merged = is_merged && is_merged_later(source, name.name);
-    if (is_limited && (is_merged || (is_group && source->alias && core->from.count == 1))) {
+    if (is_limited && (is_merged || (is_group && core->from.count == 1))) {
         sdb__column_lookup(r, &name, core, false, &lookup);
     } else if (!is_merged && (is_limited || (source->table && !source->alias)) &&
                shares_qualifier(core, source)) {
@@ -265,7 +266,7 @@ static bool term_covers_name(struct resolver *r, const struct select *group, con
 
 static bool takes_sqlite_layout(struct resolver *r, const struct select *group)
 {
-    if (group->is_standard) return false;
+    if (group->is_standard || r->is_materialized) return false;
     if (group_has_sqlite_limits(r, group)) return true;
     for (const struct source *s = group->from.first; s; s = s->next)
         for (unsigned i = 0; i < s->column_count; i++)
@@ -306,7 +307,7 @@ struct fact *sdb__group_expand(struct resolver *r, struct select *group)
     g.labels = sdb__parse_array(r->p, g.capacity, sizeof *g.labels);
     for (const struct source *s = group->from.first; s && r->p->status == SDB_OK; s = s->next)
         (is_sqlite ? lay_out_as_sqlite : lay_out_standard)(&g, s);
-    if (r->p->status == SDB_OK && !group->is_standard) name_as_sqlite(&g);
+    if (r->p->status == SDB_OK && !group->is_standard && !r->is_materialized) name_as_sqlite(&g);
     group->result = g.results;
     return r->p->status == SDB_OK ? g.labels : NULL;
 }

@@ -9,6 +9,7 @@
  *
  * Not generated, because SQLite's answer is faulty, depends on its plan, or changed in 3.54:
  *   - NATURAL between two joins in parentheses, which it also joins by their rowids;
+ *   - one table twice in parentheses, whose rowids it finds ambiguous even if none is read;
  *   - table.* in a query with a RIGHT or FULL JOIN, where 3.53 returns the merged column;
  *   - a merged column of mixed affinities that is read through a subquery or parentheses, which it
  *     converts only if it stores the rows. Only the column m has mixed affinities;
@@ -54,7 +55,7 @@ static struct {
     char names[2 * SOURCES_MAX][8]; /* qualifiers, in order */
     unsigned tables[2 * SOURCES_MAX];
     unsigned count, next_table;
-    bool has_right, may_merge_m;
+    bool has_right, may_merge_m, may_repeat;
 } from;
 
 static void note_qualifier(char letter, unsigned table)
@@ -77,7 +78,8 @@ static void add_name(unsigned first)
 
 static void add_table(void)
 {
-    const unsigned table = (dice(40) ? from.next_table++ : from.next_table) % TABLE_COUNT;
+    const unsigned table =
+        (from.may_repeat && !dice(8) ? from.next_table : from.next_table++) % TABLE_COUNT;
     const unsigned form = dice(16);
 
     if (form == 0) add("(SELECT * FROM t%u) AS a%u", table, table);
@@ -168,12 +170,13 @@ static void add_join_results(void)
 static void add_join_query(void)
 {
     static char clause[TEXT_MOST];
-    const unsigned wrapper = dice(10);
+    const unsigned wrapper = dice(10), tables = 2 + dice(SOURCES_MAX - 1);
 
     memset(&from, 0, sizeof from);
     from.next_table = dice(TABLE_COUNT);
     from.may_merge_m = wrapper > 1;
-    add_join_list(2 + dice(SOURCES_MAX - 1), false);
+    from.may_repeat = tables == 2;
+    add_join_list(tables, false);
     memcpy(clause, text, size + 1);
     size = 0;
     add("%sSELECT ", wrapper == 0 ? "SELECT * FROM (" : wrapper == 1 ? "WITH w AS (" : "");
@@ -243,7 +246,7 @@ static bool add_compound_query(void)
         add(" ORDER BY %s%s%s LIMIT %u", ANY_OF("1", "x"), dice(2) ? "" : any_collation(),
             ANY_OF("", " DESC"), 1 + dice(6));
     } else if (form < 4) {
-        add("SELECT k FROM t%u%s WHERE %s %sIN (", dice(form == 2 ? 3 : TABLE_COUNT),
+        add("SELECT k FROM t%u%s WHERE %s %sIN (", dice(TABLE_COUNT),
             form == 2 ? " NOT INDEXED" : "",
             ANY_OF("k", "k", "k || ''", "'A'", "'a '", "k COLLATE NOCASE"), ANY_OF("", "", "NOT "));
         if (form == 2) add_compound(keeps_duplicates, false);
@@ -290,7 +293,13 @@ static void add_row(unsigned width)
 
     add("(%s", is_query ? "SELECT " : "");
     add_elements(width + !dice(100), is_query && dice(2) ? "i" : "o", true);
-    if (is_query) add(" FROM t%u AS i WHERE i.n >= o.n ORDER BY i.rowid", dice(3));
+    if (is_query) add(" FROM t%u AS i WHERE i.n >= o.n", dice(3));
+    if (is_query && dice(4)) {
+        add(" ORDER BY i.rowid");
+    } else if (is_query) {
+        add(" AND 0 UNION ALL SELECT ");
+        add_elements(width, "o", true);
+    }
     add(")");
 }
 
@@ -345,7 +354,7 @@ static void add_row_query(void)
 static void add_table_script(unsigned table, bool has_keys, bool is_columnar)
 {
     const bool has_m = table < 3, lacks_rowid = !dice(3) && has_keys && !has_m;
-    const bool is_keyed = !dice(3) && has_keys, is_indexed = dice(2) && has_keys;
+    const bool is_keyed = !dice(3) && has_keys, is_indexed = dice(2) && has_keys && !lacks_rowid;
     const char *key = ANY_OF("k", "n", "n, k", "m, k");
 
     add("DROP TABLE IF EXISTS t%u; CREATE TABLE t%u(u%u INTEGER%s, k TEXT%s", table, table, table,

@@ -3,6 +3,7 @@
  * test_join_names.c: names in joins, collations in compounds, and row values. The results are those
  * of SQLite 3.54, and in the standard dialect those of DuckDB and PostgreSQL.
  */
+#include <sdb/connection.h>
 #include <stdio.h>
 
 #include "tests/lib/suite.h"
@@ -87,6 +88,30 @@ START_TEST(views_keep_the_names_that_only_sqlite_refuses)
 }
 END_TEST
 
+START_TEST(a_materialized_view_keeps_its_stored_columns)
+{
+    static const char ambiguous[] =
+        "CREATE MATERIALIZED VIEW m AS SELECT rowid AS r FROM product JOIN price USING (sku)";
+
+    BALKS(ambiguous, "ambiguous column name");
+    DO("BEGIN; PRAGMA loading_dump = ON");
+    DO(ambiguous);
+    GIVES("COMMIT; INSERT INTO price VALUES (30, 1); SELECT r FROM m ORDER BY r", "1;2");
+    GIVES("CREATE MATERIALIZED VIEW n REFRESH ON DEMAND AS SELECT *, price.rowid FROM one, "
+          "((SELECT name, sku FROM product) JOIN price USING (sku));"
+          "SELECT name FROM pragma_table_info('n')", "n;name;sku;cents;_ROWID_");
+}
+END_TEST
+
+START_TEST(conversion_reports_joins_that_the_dialects_read_differently)
+{
+    DO("CREATE VIEW v AS SELECT * FROM one, (product JOIN price USING (sku));"
+       "CREATE VIEW w AS SELECT cents FROM stock, product JOIN price USING (sku)");
+    BALKS("ALTER TABLE v SET DIALECT standard", "another order");
+    BALKS("ALTER TABLE w SET DIALECT standard", "before a comma");
+}
+END_TEST
+
 START_TEST(a_merged_column_has_the_value_of_the_preserved_side)
 {
     if (_i) DO("PRAGMA dialect = standard");
@@ -120,6 +145,7 @@ START_TEST(the_standard_dialect_scopes_joins_as_postgresql_does)
     GIVES("SELECT sku / 8 FROM stock FULL JOIN (SELECT 2.5::DOUBLE AS sku) USING (sku) "
           "ORDER BY sku", "0.3125;1.25;2.5");
     BALKS("SELECT product.name FROM (product JOIN price USING (sku)) AS j", "no such column");
+    BALKS("SELECT sku FROM (product CROSS JOIN price) AS j", "ambiguous column name: sku");
     BALKS("SELECT 1 FROM stock CROSS JOIN product JOIN price USING (sku)", "ambiguous reference");
     BALKS("SELECT 1 FROM stock JOIN (product CROSS JOIN price) USING (sku)", "ambiguous reference");
     GIVES("WITH c AS (SELECT 'rEd' AS x UNION ALL SELECT tag FROM folded) "
@@ -176,6 +202,14 @@ START_TEST(true_in_a_row_value_is_one)
 }
 END_TEST
 
+START_TEST(rows_of_subqueries_compare_like_written_rows)
+{
+    GIVES("SELECT (1, tag) = (SELECT 1, 'red' COLLATE NOCASE) FROM plain", "1");
+    GIVES("SELECT (SELECT 1, 'a' WHERE 0 UNION ALL SELECT 1, tag FROM folded) = (1, 'RED')", "1");
+    GIVES("SELECT (0, 'a') IN (SELECT 0.0, 'a' UNION ALL SELECT tag, NULL FROM plain)", "0");
+}
+END_TEST
+
 START_TEST(disabled_views_and_triggers_are_only_not_run)
 {
     DO("CREATE VIEW v AS SELECT n FROM one; CREATE VIEW w AS SELECT n FROM v;"
@@ -202,6 +236,8 @@ int main(void)
     tcase_add_test(cases, sqlite_names_and_orders_the_columns_in_parentheses);
     tcase_add_test(cases, ambiguous_names_are_refused);
     tcase_add_loop_test(cases, views_keep_the_names_that_only_sqlite_refuses, 0, 5);
+    tcase_add_test(cases, a_materialized_view_keeps_its_stored_columns);
+    tcase_add_test(cases, conversion_reports_joins_that_the_dialects_read_differently);
     tcase_add_loop_test(cases, a_merged_column_has_the_value_of_the_preserved_side, 0, 2);
     tcase_add_test(cases, a_merged_column_has_the_affinity_of_the_left_side);
     tcase_add_test(cases, the_standard_dialect_scopes_joins_as_postgresql_does);
@@ -210,6 +246,7 @@ int main(void)
     tcase_add_test(cases, a_schema_table_has_both_of_its_names);
     tcase_add_test(cases, compounds_pass_collations_on_as_sqlite_does);
     tcase_add_test(cases, true_in_a_row_value_is_one);
+    tcase_add_test(cases, rows_of_subqueries_compare_like_written_rows);
     tcase_add_test(cases, disabled_views_and_triggers_are_only_not_run);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

@@ -260,13 +260,13 @@ START_TEST(a_compound_in_an_expression_is_compared_as_its_last_select)
 }
 END_TEST
 
-START_TEST(the_star_of_a_table_has_what_a_right_join_merges)
+START_TEST(the_star_of_a_table_has_its_own_values_before_a_right_join)
 {
     DO("CREATE TABLE ja(x, y); CREATE TABLE jb(x, z); CREATE TABLE jc(x);"
        "INSERT INTO ja VALUES(1, 1); INSERT INTO jb VALUES(2, 2); INSERT INTO jc VALUES(3)");
-    GIVES("SELECT ja.*, ja.x FROM ja RIGHT JOIN jb USING (x)", "2|NULL|NULL");
-    GIVES("SELECT ja.*, jb.* FROM ja NATURAL FULL JOIN jb", "1|1|NULL|NULL;2|NULL|2|2");
-    GIVES("SELECT jb.* FROM ja LEFT JOIN jb USING (x) RIGHT JOIN jc USING (x)", "3|NULL");
+    GIVES("SELECT ja.*, ja.x FROM ja RIGHT JOIN jb USING (x)", "NULL|NULL|NULL");
+    GIVES("SELECT ja.*, jb.* FROM ja NATURAL FULL JOIN jb", "1|1|NULL|NULL;NULL|NULL|2|2");
+    GIVES("SELECT jb.* FROM ja LEFT JOIN jb USING (x) RIGHT JOIN jc USING (x)", "NULL|NULL");
 }
 END_TEST
 
@@ -289,7 +289,7 @@ int main(void)
     tcase_add_test(cases, recursion_may_have_several_ways);
     tcase_add_test(cases, a_lateral_select_sees_the_rows_before_it);
     tcase_add_test(cases, a_compound_in_an_expression_is_compared_as_its_last_select);
-    tcase_add_test(cases, the_star_of_a_table_has_what_a_right_join_merges);
+    tcase_add_test(cases, the_star_of_a_table_has_its_own_values_before_a_right_join);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
