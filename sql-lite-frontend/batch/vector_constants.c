@@ -203,6 +203,7 @@ static bool may_have_key(struct zone zone, const struct key_filter *filter)
 
     if (!filter->index->count) return false;
     if (!filter->key.node->slot || !get_bounds(zone, filter->key.node, &b)) return true;
+    if (filter->key.rule.matches_null && b.has_nulls) return true; /* the bounds leave NULL out */
     if (b.min.type == VALUE_TEXT && !sdb__value_compare(&b.min, &b.max, ORDERED_BYTES))
         return has_text_key(filter, &b.min);
     if (!filter->is_of_ints) return true;

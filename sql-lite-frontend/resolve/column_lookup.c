@@ -119,9 +119,11 @@ static void look_in_group(struct resolver *r, const struct expr *x, const struct
     if (is_found || hidden || !x->table || x->schema || !source->alias ||
         sdb__name_compare(source->alias, x->table) != 0)
         return;
-    const int column = sdb__using_candidate(source, x->name, false);
-
-    if (column >= 0) add_column_match(r->p, out, source, (unsigned)column, x->name);
+    for (unsigned i = 0; i < source->column_count; i++) {
+        if (sdb__name_compare(source->columns[i].name, x->name) != 0) continue;
+        add_column_match(r->p, out, source, i, x->name);
+        return;
+    }
 }
 
 void sdb__column_lookup(struct resolver *r, const struct expr *x, const struct select *core,

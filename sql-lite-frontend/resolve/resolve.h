@@ -34,7 +34,7 @@ struct resolver {
     struct nesting at, deepest; /* where it is; how far down it has been */
     unsigned view_count;        /* that were read */
     const struct open_view *views; /* within which it is, the innermost first */
-    unsigned view_queries;      /* `at.queries` where the innermost view was entered */
+    unsigned view_queries;      /* `at.queries` outside the query of a view or CREATE TABLE AS */
     bool has_named;             /* the view in which a mistake is */
     bool is_definition; /* of a table or an index: files have what that has computed */
     bool is_aside;      /* made by resolver_aside */
@@ -223,7 +223,12 @@ static inline int resolver_only(int database)
 void sdb__resolve_row_truths(struct resolver *r, struct expr *x, struct select *core);
 /* (a, b) = (c, d) and the like become comparisons of their values. */
 void sdb__resolve_rows(struct parse *p, struct expr *x);
-/* Once those are resolved, a COLLATE in a subquery that supplies the row counts as written. */
+/*
+ * Call this on WHERE or ON before it is resolved. In a term `row = (SELECT …)`, also with IS,
+ * SQLite gives the subquery's columns no collation.
+ */
+void sdb__resolve_row_filters(struct expr *x);
+/* After the operands are resolved, a COLLATE in a subquery that gives a row counts as written. */
 void sdb__resolve_row_collations(struct parse *p, struct expr *x);
 /* What the types of STRICT tables mean for an operation that was resolved (resolve_strict.c). */
 void sdb__resolve_strict(struct resolver *r, struct expr *x);

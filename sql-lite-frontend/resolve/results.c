@@ -152,10 +152,8 @@ const char **sdb__written_names(struct resolver *r, const struct select *core)
 {
     const char **names = NULL;
     unsigned position = 0;
-    /* A materialized view is resolved as a subquery, but keeps the names that a statement has. */
-    const unsigned top = r->view_queries + (r->is_materialized && !r->views ? 2 : 1);
 
-    if (!core->is_standard && r->at.queries <= top) return NULL;
+    if (!core->is_standard && r->at.queries <= r->view_queries + 1) return NULL;
     for (const struct item *i = core->result.first; i; i = i->next, position++) {
         const struct expr *x = i->expr;
 

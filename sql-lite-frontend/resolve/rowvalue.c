@@ -151,7 +151,7 @@ void sdb__resolve_rows(struct parse *p, struct expr *x)
         *x = *compare_rows(p, (enum expr_op)x->op, left, right);
 }
 
-/* If `*at` is one column of a subquery's row, and that has a COLLATE, puts the same around it. */
+/* Gives one column of a subquery's row the COLLATE of its last arm, or notes that it has none. */
 static void lift_collate(struct parse *p, struct expr **at)
 {
     struct expr *x = *at;
@@ -159,10 +159,11 @@ static void lift_collate(struct parse *p, struct expr **at)
     enum ordered_text how;
     bool is_written;
 
-    if (x->kind != EXPR_SELECT || x->among < 2) return;
+    if (x->kind != EXPR_SELECT || x->among < 2 || x->was_computed) return;
     result = x->select->values ? x->select->values->last->items.first : x->select->result.first;
     for (int i = 0; i < x->column; i++) result = result->next;
     how = sdb__expr_collation(result->expr, &is_written);
+    if (!x->is_standard && !sdb__expr_has_collation(result->expr)) x->was_computed = true;
     if (!is_written) return;
     *at = sdb__parse_alloc(p, sizeof *x);
     **at = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)how, .left = x, .at = x->at};
@@ -176,6 +177,18 @@ void sdb__resolve_row_collations(struct parse *p, struct expr *x)
     }
     if (x->kind != EXPR_IN || x->left->kind != EXPR_ROW) return;
     for (struct item *i = x->left->list.first; i; i = i->next) lift_collate(p, &i->expr);
+}
+
+void sdb__resolve_row_filters(struct expr *x)
+{
+    while (x && x->kind == EXPR_BINARY && x->op == OP_AND) {
+        sdb__resolve_row_filters(x->right);
+        x = x->left;
+    }
+    if (!x || x->is_standard || x->kind != EXPR_BINARY || (x->op != OP_EQ && x->op != OP_IS))
+        return;
+    if (x->left->kind == EXPR_ROW && x->right->kind == EXPR_SELECT) x->right->was_computed = true;
+    if (x->right->kind == EXPR_ROW && x->left->kind == EXPR_SELECT) x->left->was_computed = true;
 }
 
 /* As it is read, it is two comparisons that share their left side. */

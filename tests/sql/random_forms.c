@@ -14,6 +14,8 @@
  *   - a merged column of mixed affinities that is read through a subquery or parentheses, which it
  *     converts only if it stores the rows. Only the column m has mixed affinities;
  *   - ORDER BY on a UNION ALL over other operators, whose rows it changes by its collation;
+ *   - ORDER BY x on a compound subquery, which it takes to be sorted in any collation;
+ *   - an empty subquery as the row before IN, which it sometimes finds in the list;
  *   - a search of an index for the list of IN in another collation, which repeats rows;
  *   - columns and COLLATE in a list of several rows after IN, where one row decides for all.
  */
@@ -249,14 +251,15 @@ static bool add_compound_query(void)
         add("SELECT k FROM t%u%s WHERE %s %sIN (", dice(TABLE_COUNT),
             form == 2 ? " NOT INDEXED" : "",
             ANY_OF("k", "k", "k || ''", "'A'", "'a '", "k COLLATE NOCASE"), ANY_OF("", "", "NOT "));
+        add("%s", form == 2 ? "" : "SELECT x FROM ");
         if (form == 2) add_compound(keeps_duplicates, false);
-        else add("SELECT x FROM "), add_compound_source();
+        else add_compound_source();
         add(")");
     } else if (form == 4) {
         add("WITH w AS %s(", ANY_OF("", "MATERIALIZED ", "NOT MATERIALIZED "));
         add_compound(keeps_duplicates, false);
         add(") SELECT x FROM w %s", ANY_OF("WHERE x = 'A'", "WHERE x > 'a'", "GROUP BY x",
-                                          "UNION SELECT 'A'", "ORDER BY x LIMIT 3"));
+                                          "UNION SELECT 'A'", "WHERE x IS 'a '"));
     } else if (form == 5) {
         add("SELECT %s FROM ", ANY_OF("count(DISTINCT x)", "max(x)", "min(x)", "DISTINCT x"));
         add_compound_source();
@@ -268,7 +271,7 @@ static bool add_compound_query(void)
         add("SELECT x FROM ");
         add_compound_source();
         add(" %s", ANY_OF("WHERE x = 'A'", "WHERE 'a ' = x", "WHERE x IN ('A', 'b')", "GROUP BY 1",
-                          "ORDER BY x LIMIT 3", "EXCEPT SELECT 'A'", "WHERE x < 'a'"));
+                          "ORDER BY +x LIMIT 3", "EXCEPT SELECT 'A'", "WHERE x < 'a'"));
     }
     return form == 2 || form == 3 || form == 6;
 }
@@ -287,14 +290,14 @@ static void add_elements(unsigned width, const char *table, bool may_collate)
     }
 }
 
-static void add_row(unsigned width)
+static void add_row(unsigned width, bool may_be_empty)
 {
     const bool is_query = !dice(5);
 
     add("(%s", is_query ? "SELECT " : "");
     add_elements(width + !dice(100), is_query && dice(2) ? "i" : "o", true);
     if (is_query) add(" FROM t%u AS i WHERE i.n >= o.n", dice(3));
-    if (is_query && dice(4)) {
+    if (is_query && may_be_empty && dice(4)) {
         add(" ORDER BY i.rowid");
     } else if (is_query) {
         add(" AND 0 UNION ALL SELECT ");
@@ -329,21 +332,21 @@ static void add_row_query(void)
     if (is_filter) add("SELECT u%u FROM t%u AS o WHERE ", table, table);
     else add("SELECT u%u, ", table);
     add("%s", form == 0 ? "CASE " : "");
-    add_row(width);
+    add_row(width, form < 2 || form >= 5);
     if (form == 0) {
         add(" WHEN ");
-        add_row(width);
+        add_row(width, true);
         add(" THEN 1 ELSE 0 END");
     } else if (form == 1) {
         add(" %sBETWEEN ", ANY_OF("", "NOT "));
-        add_row(width);
+        add_row(width, true);
         add(" AND ");
-        add_row(width);
+        add_row(width, true);
     } else if (form < 5) {
         add_row_list(width);
     } else {
-        add(" %s ", ANY_OF("=", "<>", "<", "<=", ">", ">=", "IS", "IS", "IS NOT"));
-        add_row(width);
+        add(" %s ", ANY_OF("=", "=", "<>", "<", "<=", ">", ">=", "IS", "IS", "IS NOT"));
+        add_row(width, true);
     }
     if (!is_filter) add(" AS r FROM t%u AS o", table);
 }

@@ -54,6 +54,8 @@ START_TEST(sqlite_names_and_orders_the_columns_in_parentheses)
     ck_assert_str_eq(column_names("SELECT * FROM (product JOIN price ON 1), one"),
                      "sku;name;sku:1;cents;n");
     GIVES("SELECT sum(sku) FROM (SELECT price.sku FROM one, (product JOIN price ON 1))", "120");
+    GIVES("CREATE TABLE made AS SELECT N FROM one; SELECT name FROM pragma_table_info('made')",
+          "n");
     GIVES("SELECT oid FROM (SELECT oid FROM one)", "1");
     GIVES("SELECT sum(sku) FROM (SELECT \"sku\" FROM stock FULL JOIN price USING (sku))", "70");
 }
@@ -153,6 +155,16 @@ START_TEST(the_standard_dialect_scopes_joins_as_postgresql_does)
 }
 END_TEST
 
+START_TEST(a_join_by_is_reads_the_nulls_of_a_column_table)
+{
+    DO("CREATE TABLE a(k TEXT, n INT) ENGINE = COLUMN; INSERT INTO a VALUES (NULL, NULL), ('b', 2);"
+       "CREATE TABLE b(k TEXT, n INT) ENGINE = COLUMN;"
+       "INSERT INTO b VALUES ('a', 1), (NULL, NULL), (NULL, NULL); VACUUM");
+    GIVES("SELECT count(*) FROM a JOIN b ON a.k IS b.k", "2");
+    GIVES("SELECT count(*) FROM a JOIN b ON a.n IS b.n", "2");
+}
+END_TEST
+
 START_TEST(renaming_follows_names_into_parentheses)
 {
     DO("CREATE VIEW v AS SELECT price.cents AS c, price.rowid AS r, price.* FROM " OFFER
@@ -205,6 +217,7 @@ END_TEST
 START_TEST(rows_of_subqueries_compare_like_written_rows)
 {
     GIVES("SELECT (1, tag) = (SELECT 1, 'red' COLLATE NOCASE) FROM plain", "1");
+    GIVES("SELECT count(*) FROM plain WHERE (1, tag) = (SELECT 1, 'red' COLLATE NOCASE)", "0");
     GIVES("SELECT (SELECT 1, 'a' WHERE 0 UNION ALL SELECT 1, tag FROM folded) = (1, 'RED')", "1");
     GIVES("SELECT (0, 'a') IN (SELECT 0.0, 'a' UNION ALL SELECT tag, NULL FROM plain)", "0");
 }
@@ -241,6 +254,7 @@ int main(void)
     tcase_add_loop_test(cases, a_merged_column_has_the_value_of_the_preserved_side, 0, 2);
     tcase_add_test(cases, a_merged_column_has_the_affinity_of_the_left_side);
     tcase_add_test(cases, the_standard_dialect_scopes_joins_as_postgresql_does);
+    tcase_add_test(cases, a_join_by_is_reads_the_nulls_of_a_column_table);
     tcase_add_test(cases, renaming_follows_names_into_parentheses);
     tcase_add_test(cases, update_from_sees_rowids_and_merged_columns);
     tcase_add_test(cases, a_schema_table_has_both_of_its_names);
