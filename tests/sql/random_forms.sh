@@ -37,7 +37,6 @@ done
 if [ -z "${SQLITE_FOLDER:-}" ] && ! [ -e "$sqlite" ]; then
     skip "the current SQLite is not in build/sqlite; ./bootstrap deps all installs it"
     done_testing
-    exit
 fi
 answers theirs LD_PRELOAD="$sqlite"
 ok "another library answered" test "$(head -n 1 ours)" != "$(head -n 1 theirs)"
