@@ -86,6 +86,13 @@ static struct statement *add_constraint(struct parse *p, struct source *table, s
     return s;
 }
 
+static bool may_be_inspection(const struct parse *p, struct token parenthesis)
+{
+    return sdb__phrase_match(parenthesis.text, p->end, "( show tables") ||
+           sdb__phrase_match(parenthesis.text, p->end, "( describe") ||
+           sdb__phrase_match(parenthesis.text, p->end, "( summarize");
+}
+
 static struct select *new_core(struct parse *p, struct select *clauses, struct token at,
                                struct items result, struct sources from)
 {
@@ -309,7 +316,11 @@ alias(A) ::= STRING(A).
 from(A) ::= . { A = (struct sources){0}; }
 from(A) ::= FROM sources(L). { A = L; }
 sources(A) ::= source(S) on(X). {
-    A = sdb__parse_join(p, (struct sources){0}, S, JOIN_INNER);
+    // As in SQLite, parentheses around the first tables have no effect.
+    if (source_is_group(S) && S->select->from.count > 1 && !S->alias && !p->is_standard)
+        A = S->select->from;
+    else
+        A = sdb__parse_join(p, (struct sources){0}, S, JOIN_INNER);
     if (X && S->name && !p->is_extended && sdb__name_is_pivot(S->name))
         parse_reject(p, p->last); // (PIVOT t ON …) is for the second pass
     if (X) sdb__parse_fail(p, SDB_INVALID, X->at, "a JOIN clause is required before ON");
@@ -347,10 +358,17 @@ source(A) ::= LATERAL(T) LP select(S) RP alias(L). {
     A->at = PLACE(T);
 }
 source(A) ::= LP(T) sources(L) RP alias(N). {
-    A = sdb__parse_source(p, NOTHING, NOTHING, N);
-    A->select = sdb__parse_all_of(p, T, L);
-    A->at = PLACE(T);
-    A->select->grouped = !N.size;
+    // (DESCRIBE t) also reads as a table with an alias. The resolver decides by the parentheses.
+    if (L.count == 1 && !(L.first->alias && may_be_inspection(p, T))) {
+        A = L.first;
+        if (N.size) A->alias = sdb__parse_name(p, N);
+    } else {
+        A = sdb__parse_source(p, NOTHING, NOTHING, N);
+        A->select = sdb__parse_all_of(p, T, L);
+        A->at = PLACE(T);
+        A->select->grouped = true;
+        A->select->is_standard = p->is_standard;
+    }
 }
 %type indexed {struct word}
 indexed(A) ::= . { A = (struct word){NOTHING, false}; }
@@ -1440,6 +1458,7 @@ starred(A) ::= name(T) DOT name(N). { A = sdb__parse_column(p, NOTHING, T, N); }
 
 source(A) ::= source(S) ALIASES_LP(T) names(L) RP. {
     if (!S->alias || S->column_aliases) parse_reject(p, T);
+    if (S->select) S->select->grouped = false;
     A = sdb__parse_column_aliases(p, S, L);
 }
 source(A) ::= LATERAL_CALL full_name(N) LP exprs_opt(X) RP alias(L). {

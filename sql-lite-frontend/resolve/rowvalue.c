@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* rowvalue.c: comparisons of rows of values, as comparisons of what is in them; and IS TRUE. */
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 /* An operator in the dialect of its operands. */
@@ -113,6 +114,20 @@ static void look_for_none(struct parse *p, struct expr *x)
     if (sdb__expr_walk(x->left, is_no_call, NULL)) x->left = sdb__parse_alloc(p, sizeof *x->left);
 }
 
+void sdb__resolve_row_truths(struct resolver *r, struct expr *x, struct select *core)
+{
+    if (x->kind != EXPR_BINARY || (x->op != OP_IS && x->op != OP_IS_NOT) ||
+        x->right->kind != EXPR_ROW)
+        return;
+    for (const struct item *i = x->right->list.first; i; i = i->next) {
+        struct expr *word = i->expr;
+
+        while (word->kind == EXPR_COLLATE) word = word->left;
+        if (word->kind == EXPR_NAME && !word->star && sdb__words_contain("true false", word->name))
+            sdb__resolve_column_name(r, word, core);
+    }
+}
+
 void sdb__resolve_rows(struct parse *p, struct expr *x)
 {
     unsigned width;
@@ -134,6 +149,46 @@ void sdb__resolve_rows(struct parse *p, struct expr *x)
         sdb__parse_fail(p, SDB_INVALID, x->at, "row value misused");
     else
         *x = *compare_rows(p, (enum expr_op)x->op, left, right);
+}
+
+/* Gives one column of a subquery's row the COLLATE of its last arm, or notes that it has none. */
+static void lift_collate(struct parse *p, struct expr **at)
+{
+    struct expr *x = *at;
+    const struct item *result;
+    enum ordered_text how;
+    bool is_written;
+
+    if (x->kind != EXPR_SELECT || x->among < 2 || x->was_computed) return;
+    result = x->select->values ? x->select->values->last->items.first : x->select->result.first;
+    for (int i = 0; i < x->column; i++) result = result->next;
+    how = sdb__expr_collation(result->expr, &is_written);
+    if (!x->is_standard && !sdb__expr_has_collation(result->expr)) x->was_computed = true;
+    if (!is_written) return;
+    *at = sdb__parse_alloc(p, sizeof *x);
+    **at = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)how, .left = x, .at = x->at};
+}
+
+void sdb__resolve_row_collations(struct parse *p, struct expr *x)
+{
+    if (x->kind == EXPR_BINARY) {
+        lift_collate(p, &x->left);
+        lift_collate(p, &x->right);
+    }
+    if (x->kind != EXPR_IN || x->left->kind != EXPR_ROW) return;
+    for (struct item *i = x->left->list.first; i; i = i->next) lift_collate(p, &i->expr);
+}
+
+void sdb__resolve_row_filters(struct expr *x)
+{
+    while (x && x->kind == EXPR_BINARY && x->op == OP_AND) {
+        sdb__resolve_row_filters(x->right);
+        x = x->left;
+    }
+    if (!x || x->is_standard || x->kind != EXPR_BINARY || (x->op != OP_EQ && x->op != OP_IS))
+        return;
+    if (x->left->kind == EXPR_ROW && x->right->kind == EXPR_SELECT) x->right->was_computed = true;
+    if (x->right->kind == EXPR_ROW && x->left->kind == EXPR_SELECT) x->left->was_computed = true;
 }
 
 /* As it is read, it is two comparisons that share their left side. */
