@@ -142,6 +142,7 @@ struct node_state {
     unsigned list_count;
     /* Of CASE and coalesce(). */
     struct selection *chosen;
+    bool needs_guard; /* skipping it has failed */
     struct vector_dictionary labels;
     uint16_t rows[3][VECTOR_ROWS];
     uint8_t is_int[VECTOR_ROWS];

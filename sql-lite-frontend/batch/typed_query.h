@@ -90,6 +90,7 @@ struct node {
     bool has_bounds;   /* a comparison or IN that zone maps can decide */
     bool is_decimal;   /* by its static type */
     bool is_deferrable; /* of a condition: see deferred_errors.c */
+    bool may_skip_guard; /* of NODE_CASE: see vector_choice.c */
     int varying;       /* the only argument that is not a constant; -1: there is no such one */
     call_kernel kernel; /* of NODE_TAGGED; may be NULL */
     uint64_t relations;

@@ -4,6 +4,9 @@
  *
  * Each argument is computed only for the rows that choose it. The parts are then merged as words if
  * they have one form, as a dictionary if all are constant text, and otherwise as tagged values.
+ *
+ * The guard of an aggregate's argument (plan/select/filtered_args.h) costs more than arithmetic,
+ * and nothing reads its NULLs. So arithmetic is computed for all rows, until that fails for one.
  */
 #include "sql-lite-frontend/batch/vector_calls.h"
 
@@ -167,6 +170,12 @@ sdb_status sdb__vector_eval_choice(struct worker *w, const struct node *node, st
     struct choice_parts parts = {state, state->rows[2], 0, s};
     sdb_status status;
 
+    if (node->may_skip_guard && !state->needs_guard) {
+        status = sdb__vector_eval(w, node->args[1], s, out);
+        if (!status_rejects_value(status)) return status;
+        w->has_rejected_value = false;
+        state->needs_guard = true;
+    }
     if (!state->chosen) state->chosen = sdb__arena_alloc(&w->arena, size);
     if (!state->chosen) return SDB_NOMEM;
     memset(state->chosen, 0, size);

@@ -176,8 +176,7 @@ static bool same_lists(const struct items *a, const struct items *b)
 {
     const struct item *x = a->first, *y = b->first;
 
-    while (x && y && sdb__expr_same(x->expr, y->expr) && x->descending == y->descending &&
-           x->nulls_first == y->nulls_first && x->nulls_last == y->nulls_last) {
+    while (x && y && sdb__expr_same(x->expr, y->expr) && items_sort_alike(x, y)) {
         x = x->next;
         y = y->next;
     }
@@ -185,7 +184,12 @@ static bool same_lists(const struct items *a, const struct items *b)
 }
 
 /* The impure function with a loop is a lambda's parameter, which its arguments identify. */
-static bool calls_differ(const struct function *f) { return f->purity == IMPURE && !f->loop; }
+bool sdb__expr_needs_identity(const struct expr *x)
+{
+    return x->select ||
+           (x->kind == EXPR_CALL && x->function && x->function->purity == IMPURE &&
+            !x->function->loop);
+}
 
 static bool same_values(const struct expr *x, const struct expr *y)
 {
@@ -209,18 +213,19 @@ bool sdb__expr_same(const struct expr *x, const struct expr *y)
     if (sdb__expr_is_check(x) != sdb__expr_is_check(y))
         return sdb__expr_is_check(x) ? sdb__expr_same(x->list.first->expr, y)
                                      : sdb__expr_same(y, x);
-    if (x->kind != y->kind || x->op != y->op || x->select || y->select ||
+    if (x->kind != y->kind || x->op != y->op || !x->select != !y->select ||
         x->function != y->function ||
         expr_is_standard_arithmetic(x) != expr_is_standard_arithmetic(y))
         return false;
     if (x->kind == EXPR_COLUMN) return x->source == y->source && x->column == y->column;
     if (x->kind == EXPR_PARAM) return x->column == y->column;
     if (x->kind == EXPR_VALUE) return same_values(x, y);
+    if (sdb__expr_needs_identity(x) && (!x->identity || x->identity != y->identity)) return false;
     if (x->kind == EXPR_CAST && x->affinity != y->affinity) return false;
     if (x->kind == EXPR_COLLATE && (x->collation != y->collation || x->was_column != y->was_column))
         return false;
     if (x->kind == EXPR_CALL &&
-        (x->window != y->window || calls_differ(x->function) || x->distinct != y->distinct ||
+        (x->window != y->window || x->distinct != y->distinct ||
          x->sorted != y->sorted || x->star != y->star || !sdb__expr_same(x->filter, y->filter)))
         return false;
     return sdb__expr_same(x->left, y->left) && sdb__expr_same(x->right, y->right) &&
@@ -526,15 +531,14 @@ static struct rows *copy_rows(struct parse *p, const struct rows *rows)
 }
 
 /*
- * A term of ORDER BY or GROUP BY that names a result column is the same node as that column. A call
- * such as random() is computed once for both only while that holds.
+ * A term of ORDER BY that names a result column is the same node as that column. A call such as
+ * random() is computed once for both only while that holds.
  */
-static void share_results(const struct select *from, const struct items *terms,
-                          const struct select *to, const struct items *copies)
+static void share_results(const struct select *from, struct select *to)
 {
-    struct item *own = copies->first;
+    struct item *own = to->order.first;
 
-    for (const struct item *term = terms->first; term; term = term->next, own = own->next) {
+    for (const struct item *term = from->order.first; term; term = term->next, own = own->next) {
         const struct item *result = from->result.first, *shared = to->result.first;
         const struct expr *x = term->expr;
         struct expr **place = &own->expr;
@@ -576,10 +580,7 @@ struct select *sdb__select_copy(struct parse *p, const struct select *select)
         (void)walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = s},
                         (struct walk){.fn = change_owner, .context = &(struct owners){select, s},
                                       .source = change_with});
-    if (p->status == SDB_OK) {
-        share_results(select, &select->order, s, &s->order);
-        share_results(select, &select->group, s, &s->group);
-    }
+    if (p->status == SDB_OK) share_results(select, s);
     for (struct with *with = select->with; with; with = with->next) with->copy = NULL;
     return s;
 }

@@ -35,8 +35,10 @@ bool sdb__expr_has_select(const struct expr *x); /* NULL has none */
 bool sdb__expr_is_steady(const struct expr *x, bool deep);
 /* Whether it is steady and reads no row, as in INTERVAL (2 * ?) DAY. */
 bool sdb__expr_is_fixed(const struct expr *x);
-/* Do they mean the same? Selects never do. */
+/* Do they mean the same? Selects and calls like random() do only if they have one `identity`. */
 bool sdb__expr_same(const struct expr *x, const struct expr *y);
+/* Whether it is such a select or call. */
+bool sdb__expr_needs_identity(const struct expr *x);
 /* Whether it only checks its argument. It is the same as that, but must not be replaced by it. */
 bool sdb__expr_is_check(const struct expr *x);
 /* A copy without what was resolved in it; of a tree without selects. */
@@ -91,6 +93,22 @@ static inline bool is_op(const struct expr *x, enum expr_op op)
 static inline struct expr *conjunction(struct parse *p, struct expr *x, struct expr *y)
 {
     return x && y ? sdb__parse_binary(p, OP_AND, x, y) : x ? x : y;
+}
+
+static inline bool items_sort_alike(const struct item *a, const struct item *b)
+{
+    return a->descending == b->descending && a->nulls_first == b->nulls_first &&
+           a->nulls_last == b->nulls_last;
+}
+
+/*
+ * Whether `x` reads a term of GROUP BY, which a grouping set may make NULL. If the term names a
+ * constant result by its alias or position, another constant only happens to equal it.
+ */
+static inline bool expr_reads_term(const struct expr *x, const struct expr *term)
+{
+    return sdb__expr_same(term, x) && ((x->kind != EXPR_VALUE && x->kind != EXPR_PARAM) ||
+                                       !term->identity || term->identity == x->identity);
 }
 
 static inline bool items_have(const struct items *list, const struct expr *x)

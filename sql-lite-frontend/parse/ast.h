@@ -23,7 +23,8 @@ enum expr_kind {
     EXPR_BINARY,  /* left op right */
     EXPR_IN,      /* left IN (list), or (select) */
     EXPR_CASE,    /* CASE left WHEN list[0] THEN list[1] … ELSE right END;
-                   * with OP_AND: left, computed once, BETWEEN list[0] AND list[1] */
+                   * with OP_AND: left, computed once, BETWEEN list[0] AND list[1];
+                   * with OP_GUARD: an argument under FILTER (plan/select/filtered_args.h) */
     EXPR_CAST,    /* left, to `affinity`, or with an `op` to the type `name` */
     EXPR_COLLATE, /* left, with `collation` */
     EXPR_CALL,    /* name(list) */
@@ -42,7 +43,7 @@ enum expr_op {
     OP_BIT_AND, OP_BIT_OR, OP_SHIFT_LEFT, OP_SHIFT_RIGHT, OP_BIT_NOT,
     OP_CONCAT, OP_NEGATE, OP_PLUS,
     OP_IS_NULL, OP_NOT_NULL, OP_IS_TRUE, OP_IS_FALSE,
-    OP_CAST, OP_TRY_CAST
+    OP_CAST, OP_TRY_CAST, OP_GUARD
 };
 
 struct expr;
@@ -106,12 +107,14 @@ struct expr {
     uint8_t param_type;   /* of the parameters that a subquery passes on (types/type_param.c) */
     bool is_standard;     /* it was written in the standard dialect (dialect.h) */
     bool is_named_result; /* a result that an alias or position refers to, or its copy there */
+    bool repeats_call;    /* the copy for an alias, in its SELECT list, of a call like random() */
     uint16_t depth;     /* of the tree below it */
     union {
         uint16_t among;  /* of a SELECT: how many columns it has, of which this is one; 0: 1 */
         uint16_t sorted; /* of a call: how many at the end of its list are its ORDER BY */
     };
     uint32_t at;        /* where it stands in the text, in bytes */
+    uint32_t identity;  /* shared by copies that have one value; or 0 (resolve/grouped_columns.h) */
     struct expr *left, *right, *filter;
     struct items list;
     struct select *select;

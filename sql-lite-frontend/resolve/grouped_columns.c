@@ -2,15 +2,122 @@
 /* grouped_columns.c: see grouped_columns.h. */
 #include "sql-lite-frontend/resolve/grouped_columns.h"
 
+#include "sql-lite-frontend/expr/alike.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/types/type_param.h"
 
-struct group_check {
-    struct parse *p;
-    const struct select *core;
-};
+/* ---- the terms ---------------------------------------------------------------------------- */
 
-static void check_grouped_select(const struct group_check *c, const struct select *s);
-static void check_grouped_expr(const struct group_check *c, const struct expr *x);
+static bool give_identity(void *resolver, struct expr *x)
+{
+    struct resolver *r = resolver;
+
+    if (!x->identity && sdb__expr_needs_identity(x) && !x->owner)
+        x->identity = (uint32_t)++r->next_source;
+    return true;
+}
+
+void sdb__identify_result(struct resolver *r, struct expr *x)
+{
+    if (r->p->status != SDB_OK) return;
+    (void)sdb__expr_walk(x, give_identity, r);
+    if (!x->identity && !x->owner) x->identity = (uint32_t)++r->next_source;
+}
+
+/* A parameter with a type has a second number (types/type_param.h). */
+static int param_index(const struct parse *p, const struct expr *x)
+{
+    return x->column - 1 - (x->column > p->params ? p->params : 0);
+}
+
+static bool is_same_param(struct parse *p, const struct expr *x, const struct expr *y)
+{
+    return param_index(p, x) == param_index(p, y);
+}
+
+static bool has_same_binding(struct parse *p, const struct expr *x, const struct expr *y)
+{
+    struct param_type *a, *b;
+
+    if (is_same_param(p, x, y) || !p->param_types) return is_same_param(p, x, y);
+    a = &p->param_types[param_index(p, x)];
+    b = &p->param_types[param_index(p, y)];
+    a->plan_is_incomplete = true; /* the plan holds only for these values */
+    return a->bound.type == b->bound.type && a->bound.places == b->bound.places &&
+           a->bound.nested.nested == b->bound.nested.nested && a->value->type == b->value->type &&
+           sdb__value_compare(a->value, b->value, ORDERED_BYTES) == 0;
+}
+
+static bool is_leaf(const struct expr *x)
+{
+    return x->kind == EXPR_VALUE || x->kind == EXPR_PARAM || x->kind == EXPR_COLUMN;
+}
+
+static bool is_earlier_term(const struct select *core, const struct item *end, const struct expr *x)
+{
+    const struct item *term = core->group.first;
+
+    while (term != end && term->expr != x) term = term->next;
+    return term != end;
+}
+
+/* The result or earlier term that `x`, which is in `term`, stands for. NULL: there is none. */
+static struct expr *find_original(struct parse *p, const struct select *core,
+                                  const struct item *term, const struct expr *x, bool matches_all)
+{
+    const params_alike_fn params = matches_all ? has_same_binding : is_same_param;
+
+    for (const struct item *i = core->result.first; x->identity && i; i = i->next)
+        if (i->expr->identity == x->identity) return i->expr;
+    if (is_leaf(x)) return NULL;
+    for (const struct item *i = core->result.first; i; i = i->next)
+        if ((matches_all || !is_earlier_term(core, term, i->expr)) &&
+            !sdb__expr_is_check(i->expr) && sdb__expr_alike(p, i->expr, x, params))
+            return i->expr;
+    for (const struct item *i = core->group.first; matches_all && i != term; i = i->next)
+        if (sdb__expr_alike(p, i->expr, x, params)) return i->expr;
+    return NULL;
+}
+
+static bool is_not_owned_by(void *core, struct expr *x)
+{
+    return x->owner != core;
+}
+
+static bool is_no_window(void *context, struct expr *x)
+{
+    (void)context;
+    return !x->window;
+}
+
+void sdb__resolve_group_terms(struct resolver *r, struct select *core, bool has_sets)
+{
+    const bool matches_all = has_sets || core->is_standard;
+
+    for (const struct item *i = core->result.first; i; i = i->next)
+        sdb__identify_result(r, i->expr);
+    core->may_window = true; /* so that the alias of an aggregate is found, and refused below */
+    sdb__resolve_terms(r, core, &core->group, false);
+    core->may_window = false;
+    for (struct item *term = core->group.first; term && r->p->status == SDB_OK; term = term->next) {
+        struct expr **at = &term->expr;
+        struct expr *original = find_original(r->p, core, term, *at, matches_all);
+
+        if (!sdb__expr_walk(*at, is_no_window, NULL))
+            sdb__parse_fail(r->p, SDB_INVALID, (*at)->at, "misuse of window function in GROUP BY");
+        if (!sdb__expr_walk(*at, is_not_owned_by, core))
+            sdb__parse_fail(r->p, SDB_INVALID, (*at)->at,
+                            "aggregate functions are not allowed in the GROUP BY clause");
+        if (!original && (*at)->kind == EXPR_COLLATE) {
+            at = &(*at)->left;
+            original = find_original(r->p, core, term, *at, matches_all);
+        }
+        if (original) *at = original;
+        (void)sdb__expr_walk(term->expr, give_identity, r);
+    }
+}
+
+/* ---- their uses --------------------------------------------------------------------------- */
 
 bool sdb__expr_is_group_term(const struct select *core, const struct expr *x)
 {
@@ -22,6 +129,62 @@ bool sdb__expr_is_group_term(const struct select *core, const struct expr *x)
     }
     return false;
 }
+
+static bool copy_if_alike(struct parse *p, struct expr *x, struct expr *key)
+{
+    struct item one = {.expr = key};
+    const uint32_t at = x->at;
+    struct items copy;
+
+    if (is_leaf(key) || !sdb__expr_alike(p, key, x, has_same_binding)) return false;
+    copy = sdb__items_copy(p, &(struct items){&one, &one, 1});
+    if (p->status == SDB_OK) *x = *copy.first->expr;
+    x->at = at;
+    return true;
+}
+
+static void match_items(struct parse *p, const struct select *core, const struct items *list)
+{
+    for (const struct item *i = list->first; i; i = i->next)
+        sdb__match_group_terms(p, core, i->expr);
+}
+
+void sdb__match_group_terms(struct parse *p, const struct select *core, struct expr *x)
+{
+    if (!x || p->status != SDB_OK || !core->group.count || (!core->rolled && !core->is_standard) ||
+        (x->owner == core && !x->window) || sdb__expr_is_group_term(core, x))
+        return;
+    for (const struct item *term = core->group.first; term && !sdb__expr_is_check(x);
+         term = term->next)
+        if (copy_if_alike(p, x, term->expr) ||
+            (term->expr->kind == EXPR_COLLATE && copy_if_alike(p, x, term->expr->left)))
+            return;
+    sdb__match_group_terms(p, core, x->left);
+    sdb__match_group_terms(p, core, x->right);
+    sdb__match_group_terms(p, core, x->filter);
+    match_items(p, core, &x->list);
+    if (!x->window) return;
+    match_items(p, core, &x->window->partition);
+    match_items(p, core, &x->window->order);
+}
+
+void sdb__match_grouped_clauses(struct parse *p, const struct select *core)
+{
+    if (!core->group.count || p->status != SDB_OK) return;
+    match_items(p, core, &core->result);
+    sdb__match_group_terms(p, core, core->having);
+    if (!core->before) match_items(p, core, &core->order);
+}
+
+/* ---- the standard dialect's rule for other columns ---------------------------------------- */
+
+struct group_check {
+    struct parse *p;
+    const struct select *core;
+};
+
+static void check_grouped_select(const struct group_check *c, const struct select *s);
+static void check_grouped_expr(const struct group_check *c, const struct expr *x);
 
 /* As in PostgreSQL, a primary key determines the other columns of its table. */
 static bool is_key_grouped(const struct select *core, const struct source *source)
@@ -45,12 +208,6 @@ static void check_grouped_items(const struct group_check *c, const struct items 
     for (const struct item *i = list->first; i; i = i->next) check_grouped_expr(c, i->expr);
 }
 
-/* Returns false at a copy of the subquery, which an alias in GROUP BY makes. */
-static bool is_other_subquery(void *select, struct expr *x)
-{
-    return !x->select || x->select->at != ((const struct select *)select)->at;
-}
-
 static void check_grouped_expr(const struct group_check *c, const struct expr *x)
 {
     if (!x || c->p->status != SDB_OK || sdb__expr_is_group_term(c->core, x)) return;
@@ -59,8 +216,6 @@ static void check_grouped_expr(const struct group_check *c, const struct expr *x
         if (s->number == x->source && !is_key_grouped(c->core, s))
             sdb__parse_fail(c->p, SDB_INVALID, x->at, "column %s must be in GROUP BY or in an "
                             "aggregate; any_value() returns one of its values", x->name);
-    for (const struct item *term = c->core->group.first; term && x->select; term = term->next)
-        if (!sdb__expr_walk(term->expr, is_other_subquery, x->select)) return;
     check_grouped_expr(c, x->left);
     check_grouped_expr(c, x->right);
     check_grouped_expr(c, x->filter);
@@ -91,8 +246,22 @@ static void check_grouped_select(const struct group_check *c, const struct selec
     }
 }
 
+/* Unless it is a term, the copy would call the function again, and get another value. */
+static bool check_repeated_call(void *check, struct expr *x)
+{
+    const struct group_check *c = check;
+
+    if (x->repeats_call && !sdb__expr_is_group_term(c->core, x))
+        sdb__parse_fail(c->p, SDB_INVALID, x->at, "the alias of a function that is not "
+                        "deterministic can be reused in its SELECT list only if it is in GROUP BY");
+    return c->p->status == SDB_OK;
+}
+
 void sdb__check_grouped_columns(struct parse *p, const struct select *core)
 {
-    if (core->aggregates || core->group.count)
-        check_grouped_results(&(struct group_check){p, core}, core);
+    struct group_check check = {p, core};
+
+    for (const struct item *i = core->result.first; i && p->status == SDB_OK; i = i->next)
+        (void)sdb__expr_walk(i->expr, check_repeated_call, &check);
+    if (core->aggregates || core->group.count) check_grouped_results(&check, core);
 }

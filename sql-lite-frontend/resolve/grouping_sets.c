@@ -6,6 +6,7 @@
  * product of its members, so the number of a set decomposes into one choice in each node.
  */
 #include "sql-lite-frontend/resolve/extended_query.h"
+#include "sql-lite-frontend/resolve/grouped_columns.h"
 #include "sql-lite-frontend/types/typing.h"
 
 enum { GROUPING_SETS_MAX = 4096, GROUPING_TERMS_MAX = 2000 };
@@ -110,11 +111,11 @@ static bool is_no_subquery_node(void *context, struct expr *x)
  * CAST(text AS DATE) is a date in year(CAST(text AS DATE)), and n * 1.5 is exact beside a decimal.
  * A term that the result uses with such a meaning must have it too.
  */
-static void resolve_group_terms(struct resolver *r, struct select *core, bool has_sets)
+static void resolve_typed_terms(struct resolver *r, struct select *core, bool has_sets)
 {
     const struct typing lenient = {r->p, .origin = TYPING_DEFINITION};
 
-    sdb__resolve_terms(r, core, &core->group, false);
+    sdb__resolve_group_terms(r, core, has_sets);
     for (struct item *i = core->group.first; i && r->p->status == SDB_OK; i = i->next) {
         struct expr *typed;
 
@@ -142,7 +143,7 @@ static const unsigned *merge_equal_terms(struct parse *p, struct select *core)
     for (const struct item *i = core->group.first; i && p->status == SDB_OK; i = i->next, key++) {
         const struct item *same = distinct.first;
 
-        for (; same && !sdb__expr_same(same->expr, i->expr); same = same->next) ++*key;
+        for (; same && !expr_reads_term(i->expr, same->expr); same = same->next) ++*key;
         if (!same) distinct = items_with(p, distinct, i->expr);
     }
     core->group = distinct;
@@ -160,7 +161,7 @@ static void resolve_grouping_sets(struct resolver *r, struct select *core)
     build_set_tree(r, core, &all, &root);
     if (!core->group.count) /* the planner groups only if there is a term; no set has this one */
         core->group = items_of_one(r->p, sdb__parse_constant(r->p, value_null(), all.at));
-    resolve_group_terms(r, core, true);
+    resolve_typed_terms(r, core, true);
     keys = merge_equal_terms(r->p, core);
     sets = sdb__parse_array(r->p, (size_t)root.set_count * core->group.count, sizeof *sets);
     if (!sets) return;
@@ -168,6 +169,13 @@ static void resolve_grouping_sets(struct resolver *r, struct select *core)
         mark_set(&root, set, keys, &sets[(size_t)set * core->group.count]);
     core->sets = sets;
     core->rolled = root.set_count;
+}
+
+static bool items_are_steady(const struct items *list)
+{
+    for (const struct item *i = list->first; i; i = i->next)
+        if (!sdb__expr_is_steady(i->expr, true)) return false;
+    return true;
 }
 
 void sdb__resolve_group(struct resolver *r, struct select *core)
@@ -181,5 +189,8 @@ void sdb__resolve_group(struct resolver *r, struct select *core)
         resolve_grouping_sets(r, core);
         return;
     }
-    resolve_group_terms(r, core, false);
+    resolve_typed_terms(r, core, false);
+    /* Computed twice, a term like random() would split its own groups. */
+    if (r->p->status == SDB_OK && !items_are_steady(&core->group))
+        (void)merge_equal_terms(r->p, core);
 }

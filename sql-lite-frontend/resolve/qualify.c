@@ -11,6 +11,7 @@
  * Each level keeps the columns of the one below in their positions.
  */
 #include "sql-lite-frontend/resolve/extended_query.h"
+#include "sql-lite-frontend/resolve/grouped_columns.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 #include "sql-lite-frontend/types/typing.h"
 
@@ -92,6 +93,9 @@ void sdb__resolve_lowest_level(struct resolver *r, struct select *inner, struct 
     sdb__resolve_over(r, qualify, inner);
     sdb__resolve_terms(r, inner, keys, true);
     inner->may_aggregate = inner->may_window = false;
+    sdb__match_group_terms(r->p, inner, qualify);
+    for (const struct item *i = keys->first; i; i = i->next)
+        sdb__match_group_terms(r->p, inner, i->expr);
     if (qualify && !inner->windowed)
         sdb__parse_fail(r->p, SDB_INVALID, qualify->at,
                         "QUALIFY needs a window function in the query; use WHERE or HAVING");

@@ -67,7 +67,6 @@ void sdb__resolve_terms(struct resolver *r, struct select *core, const struct it
         struct expr *x = result_term(r, core, plain, is_group ? "GROUP" : "ORDER", number, names);
 
         sdb__collate_resolve(r, i->expr);
-        if (x) x->is_named_result = true;
         if (x && plain == i->expr)
             i->expr = x;
         else if (x)

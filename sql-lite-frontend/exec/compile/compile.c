@@ -142,8 +142,7 @@ static sdb_status compile_binary(struct planner *planner, const struct expr *x,
     return SDB_OK;
 }
 
-/* What a code has computed already, for rows that it was run for. */
-static struct code *values_of(struct planner *planner, const struct code *code)
+struct code *sdb__code_result(struct planner *planner, const struct code *code)
 {
     struct code *values = new_code(planner, 0);
 
@@ -168,7 +167,7 @@ static sdb_status compile_case(struct planner *planner, const struct expr *x,
 
         TRY(sdb__compile(planner, i->expr, scope, &code->args[at]));
         if (!base || (at % 2 && !is_between)) continue;
-        if (at) base = values_of(planner, base);
+        if (at) base = sdb__code_result(planner, base);
         test = base ? new_code(planner, 2) : NULL;
         if (!test) return planner->p->status;
         test->op = (uint8_t)op;

@@ -8,6 +8,8 @@
 /* Compiles a resolved expression. *out is the planner's memory. */
 SDB_MUST_USE sdb_status sdb__compile(struct planner *planner, const struct expr *x,
                                      const struct scope *scope, struct code **out);
+/* Reads what `code` has computed, for the rows that it was run for. NULL: planning has failed. */
+struct code *sdb__code_result(struct planner *planner, const struct code *code);
 /* For what it needs of the rows that `outer` has, which may be NULL. */
 struct cells *sdb__cells_within(struct planner *planner, struct cells *outer);
 /* The column of a source, in a batch or in rows outside; NULL: there is none. */

@@ -178,8 +178,10 @@ static unsigned find_column(struct hash_aggregation *a, const struct expr *x, st
     /* The keys of grouping sets become NULL, but not as arguments. */
     const unsigned first = a->plan.set_count ? a->plan.layout.key_count : 0;
 
-    for (unsigned i = first; x && i < a->plan.channels->width; i++)
-        if (a->is_filter[i] == is_filter && sdb__expr_same(a->exprs[i], x)) return i;
+    for (unsigned i = first; i < a->plan.channels->width; i++)
+        if (a->is_filter[i] == is_filter &&
+            (a->codes[i] == code || (x && sdb__expr_same(a->exprs[i], x))))
+            return i;
     return add_column(a, x, code, is_filter);
 }
 
@@ -252,11 +254,11 @@ static bool plan_call(struct aggregate_planner *p, const struct expr *call,
     p->calls[plan->input_count++] = call;
     plan->layout.state_size += out->kind->size;
     *input = (struct group_input){*out, 0, args, f->arg_count + f->order_count, NO_COLUMN};
-    for (unsigned i = 0; i < input->arg_count; i++, arg = arg ? arg->next : NULL)
-        args[i] = find_column(p->aggregation, arg ? arg->expr : NULL, f->args[i], false);
-    if (f->filter)
+    if (f->filter) /* before the guards that read it */
         input->filter =
             (int)find_column(p->aggregation, call ? call->filter : NULL, f->filter, true);
+    for (unsigned i = 0; i < input->arg_count; i++, arg = arg ? arg->next : NULL)
+        args[i] = find_column(p->aggregation, arg ? arg->expr : NULL, f->args[i], false);
     if (kind == &sdb__accumulate_mode || (f->distinct && f->arg_count && is_additive(kind)))
         return plan_source(p, input, args);
     return true;
@@ -283,13 +285,13 @@ static bool plan_extreme_row(struct aggregate_planner *p, const struct grouping 
     *own = (struct extreme_row){sdb__accumulate_extreme_row, by->bare_count,
                                 own_kind(f) == &sdb__accumulate_min, f->filter != NULL};
     own->kind.size = (by->bare_count + 2) * sizeof(struct value);
-    args[count++] = add_column(p->aggregation, NULL, f->args[0], false);
+    args[count++] = find_column(p->aggregation, NULL, f->args[0], false);
     for (unsigned i = 0; i < by->bare_count; i++) {
         args[count++] = by->key_count + i;
         plan->results[plan->result_count++] = (struct accumulator){
             .kind = &sdb__accumulate_kept_value, .offset = offset + i * sizeof(struct value)};
     }
-    if (f->filter) args[count++] = add_column(p->aggregation, NULL, f->filter, true);
+    if (f->filter) args[count++] = find_column(p->aggregation, NULL, f->filter, true);
     plan->inputs[plan->input_count++] =
         (struct group_input){{&own->kind, f->collation, offset, own}, 0, args, count, NO_COLUMN};
     plan->layout.state_size += own->kind.size;

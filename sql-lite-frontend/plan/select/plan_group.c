@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
+#include "sql-lite-frontend/plan/select/filtered_args.h"
 #include "sql-lite-frontend/plan/select/vector_planner.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -27,10 +28,10 @@ struct groups {
     int number;                /* of the groups' source */
     int levels;                /* of the source whose column 0 numbers the grouping sets */
     struct expr **keys;        /* as they were written */
-    const struct expr **key_places;
     struct expr **calls, **bare;
     struct grouping by;
     unsigned call_capacity, bare_capacity;
+    bool needs_row_filter;     /* a FILTER must be computed only once for a row */
 };
 
 /* The expression is column number `column` of the groups from now on. */
@@ -67,6 +68,23 @@ static bool is_own(const struct select *core, int source)
     return false;
 }
 
+/*
+ * The number of the key that `x` reads, or the number of keys. In a plain GROUP BY, a column under
+ * a term's COLLATE is a bare column, which min() or max() may take from another row than the key.
+ */
+static unsigned find_key(const struct groups *g, const struct expr *x)
+{
+    const unsigned count = g->core->group.count;
+
+    for (unsigned i = 0; i < count; i++)
+        if (expr_reads_term(x, g->keys[i])) return i;
+    for (unsigned i = 0; i < count && (g->core->rolled || x->kind != EXPR_COLUMN); i++)
+        if (g->keys[i]->kind == EXPR_COLLATE && !g->keys[i]->was_column &&
+            expr_reads_term(x, g->keys[i]->left))
+            return i;
+    return count;
+}
+
 /* GROUPING(key, …) */
 static bool take_grouping(struct groups *g, struct expr *x)
 {
@@ -76,7 +94,7 @@ static bool take_grouping(struct groups *g, struct expr *x)
     const struct expr *bits;
 
     for (const struct item *i = x->list.first; keys && i; i = i->next, key++) {
-        while (*key < count && !sdb__expr_same(g->keys[*key], i->expr)) ++*key;
+        *key = find_key(g, i->expr);
         if (*key == count)
             sdb__parse_fail(p, SDB_INVALID, x->at,
                             "an argument of GROUPING must be a GROUP BY term");
@@ -119,16 +137,6 @@ static bool take_call(struct groups *g, struct expr *x)
     return become(x, g, CALL_COLUMN + i);
 }
 
-/*
- * Whether an expression that equals a key is that key, which a grouping set may make NULL. If the
- * key names a literal by its alias or position, another literal only happens to equal it.
- */
-static bool stands_for_key(const struct expr *key, const struct expr *x)
-{
-    if (x->kind != EXPR_VALUE) return !sdb__expr_is_check(x);
-    return x->is_named_result || !key->is_named_result;
-}
-
 static bool regroup(void *context, struct expr *x)
 {
     struct groups *g = context;
@@ -138,10 +146,8 @@ static bool regroup(void *context, struct expr *x)
     if (x->kind == EXPR_COLUMN && x->source == g->number) return true;
     if (x->kind == EXPR_CALL && g->core->rolled && strcmp(x->function->name, "grouping") == 0)
         return take_grouping(g, x);
-    for (i = 0; i < g->core->group.count; i++)
-        if (g->key_places[i] == x ||
-            (sdb__expr_same(g->keys[i], x) && stands_for_key(g->keys[i], x)))
-            return become(x, g, i);
+    i = find_key(g, x);
+    if (i < g->core->group.count && !sdb__expr_is_check(x)) return become(x, g, i);
     if (x->kind == EXPR_CALL && x->owner == g->core && !x->window) return take_call(g, x);
     if (x->kind != EXPR_COLUMN || !is_own(g->core, x->source)) return true;
     for (i = 0; i < g->by.bare_count && !sdb__expr_same(g->bare[i], x); i++) continue;
@@ -188,13 +194,11 @@ static bool compile_keys(struct groups *g)
     g->by.keys = sdb__plan_codes(planner, &list, 0, g->scope);
     g->by.collations = sdb__plan_alloc(planner, list.count, 1);
     g->keys = sdb__plan_alloc(planner, list.count, sizeof(struct expr *));
-    g->key_places = sdb__plan_alloc(planner, list.count, sizeof(struct expr *));
-    if (!g->by.keys || !g->key_places) return false;
+    if (!g->by.keys || !g->keys) return false;
     for (const struct item *i = g->core->group.first; i; i = i->next, at++) {
         const struct expr *key = i->expr;
 
         g->by.collations[at] = (uint8_t)sdb__expr_collation(key, &written);
-        g->key_places[at] = key;
         g->keys[at] = sdb__expr_copy(planner->p, key);
     }
     return planner->p->status == SDB_OK;
@@ -219,6 +223,33 @@ static bool order_call(struct groups *g, const struct expr *x, struct aggregate 
     return true;
 }
 
+/* Calls with the same FILTER share its result. */
+static bool compile_filter(struct groups *g, unsigned number)
+{
+    const struct expr *filter = g->calls[number]->filter;
+    struct aggregate *a = &g->by.aggregates[number];
+
+    for (unsigned i = 0; i < number; i++)
+        if (sdb__expr_same(g->calls[i]->filter, filter))
+            return (a->filter = sdb__code_result(g->planner, g->by.aggregates[i].filter)) != NULL;
+    return sdb__compile(g->planner, filter, g->scope, &a->filter) == SDB_OK;
+}
+
+/* Also replaces the call's arguments with their guards. */
+static bool compile_args(struct groups *g, struct expr *call, struct aggregate *a)
+{
+    struct code **code = a->args = sdb__plan_alloc(g->planner, call->list.count,
+                                                   sizeof(struct code *));
+
+    g->needs_row_filter |= !sdb__guards_allow_vectors(call);
+    call->list = sdb__guarded_args(g->planner->p, call);
+    if (g->planner->p->status != SDB_OK) return false;
+    for (const struct item *i = call->list.first; i; i = i->next)
+        if (sdb__compile_guarded(g->planner, i->expr, a->filter, g->scope, code++) != SDB_OK)
+            return false;
+    return true;
+}
+
 static bool compile_calls(struct groups *g)
 {
     struct planner *planner = g->planner;
@@ -228,19 +259,16 @@ static bool compile_calls(struct groups *g)
     g->by.bare = sdb__plan_alloc(planner, g->by.bare_count, sizeof(struct code *));
     if (!g->by.aggregates || !g->by.bare) return false;
     for (unsigned i = 0; i < g->by.count; i++) {
-        const struct expr *x = g->calls[i];
+        struct expr *x = g->calls[i];
         struct aggregate *a = &g->by.aggregates[i];
 
         *a = (struct aggregate){
             .function = x->function, .arg_count = expr_arg_count(x), .distinct = x->distinct};
-        a->args = sdb__plan_codes(planner, &x->list, 0, g->scope);
-        if (!a->args) return false;
         if (x->sorted && !x->function->extreme && !order_call(g, x, a))
             return false;
         if (x->list.first)
             a->collation = (uint8_t)sdb__expr_collation(aggregate_compared_arg(x), &written);
-        if (x->filter && sdb__compile(planner, x->filter, g->scope, &a->filter) != SDB_OK)
-            return false;
+        if ((x->filter && !compile_filter(g, i)) || !compile_args(g, x, a)) return false;
     }
     for (unsigned i = 0; i < g->by.bare_count; i++)
         if (sdb__compile(planner, g->bare[i], g->scope, &g->by.bare[i]) != SDB_OK) return false;
@@ -283,8 +311,8 @@ static struct op *plan_sorted_groups(struct planner *planner, struct op *child, 
         struct aggregate *f = &calls[i];
 
         *f = by.aggregates[i];
+        if (f->filter) sorted.places[sorted.count++] = &f->filter; /* its guards read it */
         f->args = move_below_sort(planner, &sorted, f->args, f->arg_count + f->order_count);
-        if (f->filter) sorted.places[sorted.count++] = &f->filter;
     }
     by.aggregates = calls;
     for (unsigned i = 0; i < sorted.count; i++) codes[i] = *sorted.places[i];
@@ -341,6 +369,7 @@ static bool can_group_in_pipeline(struct typed_query *q, const struct groups *g)
         can_evaluate &= sdb__vector_can_evaluate(g->calls[i]->filter);
     }
     if (!obstacle && !can_evaluate) obstacle = "a user-defined collation";
+    if (g->needs_row_filter) obstacle = "a FILTER that must run once for each row";
     if (q->has_row_filter) obstacle = "a row filter comes first";
     if (obstacle) sdb__vector_explain_rows(q->planner, "GROUP BY", obstacle);
     return !obstacle;

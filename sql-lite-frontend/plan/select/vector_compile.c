@@ -10,6 +10,7 @@
 #include "engine/base/mutant.h"
 #include "sql-lite-frontend/batch/vector_calls.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
+#include "sql-lite-frontend/plan/select/filtered_args.h"
 #include "sql-lite-frontend/plan/select/vector_planner.h"
 
 static bool is_constant(const struct typed_query *q, const struct expr *x)
@@ -262,7 +263,12 @@ static struct node *compile_case(struct typed_query *q, const struct expr *x, bo
     const bool is_between = x->op == OP_AND;
     unsigned count = 0;
 
-    if (!x->left) return compile_operands(q, NODE_CASE, x, may_memoize);
+    if (!x->left) {
+        struct node *node = compile_operands(q, NODE_CASE, x, may_memoize);
+
+        if (node) node->may_skip_guard = x->op == OP_GUARD && sdb__guard_may_be_skipped(x);
+        return node;
+    }
     if (!args) return NULL;
     for (const struct item *i = x->list.first; i; i = i->next, count++) {
         const enum expr_op op = !is_between ? OP_EQ : count ? OP_LE : OP_GE;

@@ -8,6 +8,7 @@
  */
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/batch/window/vector_window.h"
+#include "sql-lite-frontend/plan/select/filtered_args.h"
 #include "sql-lite-frontend/plan/select/vector_planner.h"
 #include "sql-lite-frontend/plan/select/window.h"
 
@@ -145,7 +146,7 @@ static bool plan_call(struct window_planning *p, const struct expr *x, struct wi
     if (x->list.first)
         call->collation = (uint8_t)sdb__expr_collation(aggregate_compared_arg(x), &is_written);
     call->kernel = (uint8_t)kernel_of(call);
-    for (const struct item *i = x->list.first; i; i = i->next) {
+    for (const struct item *i = sdb__guarded_args(p->planner->p, x).first; i; i = i->next) {
         const bool is_literal = i->expr->kind == EXPR_VALUE &&
                                 (call->arg_count || call->kernel == KERNEL_RANKING);
 
@@ -254,8 +255,13 @@ static struct op *project_input(struct window_planning *p, struct op *input,
         return op;
     }
     codes = sdb__plan_alloc(p->planner, p->count, sizeof(struct code *));
-    for (unsigned i = 0; codes && i < p->count; i++)
-        if (sdb__compile(p->planner, p->exprs[i], &scope, &codes[i]) != SDB_OK) return NULL;
+    for (unsigned i = 0; codes && i < p->count; i++) {
+        const struct expr *x = p->exprs[i];
+        const struct code *filter =
+            x->op == OP_GUARD ? codes[project_once(p, x->list.first->expr)] : NULL;
+
+        if (sdb__compile_guarded(p->planner, x, filter, &scope, &codes[i]) != SDB_OK) return NULL;
+    }
     return p->planner->p->status == SDB_OK ? sdb__op_project(p->planner, input, codes, p->count)
                                            : NULL;
 }
@@ -283,6 +289,8 @@ struct op *sdb__plan_windows(const struct gathering *g, struct op *input, struct
     number_windows(&p);
     step_count = plan_window_steps(&p, steps);
     if (is_running || !is_stream_of(input, typed)) typed = NULL;
+    for (unsigned i = 0; typed && i < g->count; i++)
+        if (!sdb__guards_allow_vectors(g->found[i])) typed = NULL;
     op = step_count ? project_input(&p, input, typed) : NULL;
     if (!op) return NULL;
     for (unsigned i = 0; i < p.count; i++) {
