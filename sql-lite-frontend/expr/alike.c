@@ -4,13 +4,15 @@
 
 #include "engine/base/inline.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/expr/function.h"
 
-/* Two subqueries that are being compared. The outermost pairing has none. */
+/* Two subqueries or two lambdas that are being compared. The outermost pairing has neither. */
 struct pairing {
     const struct pairing *outer;
     const struct select *a, *b;
     struct parse *p;
-    params_alike_fn params_alike;
+    const struct alike_rules *rules;
+    int lambda_a, lambda_b;
 };
 
 static bool exprs_alike(const struct pairing *c, const struct expr *x, const struct expr *y);
@@ -18,26 +20,43 @@ static bool selects_alike(const struct pairing *c, const struct select *a, const
 
 static bool sources_correspond(const struct pairing *c, int x, int y)
 {
-    for (; c->a; c = c->outer)
+    for (; c; c = c->outer) {
+        if (!c->a) continue;
         for (const struct source *a = c->a->from.first, *b = c->b->from.first; a && b;
              a = a->next, b = b->next)
             if (a->number == x || b->number == y) return a->number == x && b->number == y;
+    }
     return x == y;
 }
 
 static bool ctes_correspond(const struct pairing *c, const struct with *x, const struct with *y)
 {
-    for (; c->a; c = c->outer)
+    for (; c; c = c->outer) {
+        if (!c->a) continue;
         for (const struct with *a = c->a->with, *b = c->b->with; a && b; a = a->next, b = b->next)
             if (a == x || b == y) return a == x && b == y;
+    }
     return x == y;
 }
 
 static bool owners_correspond(const struct pairing *c, const struct select *x,
                               const struct select *y)
 {
-    while (c->a && c->a != x && c->b != y) c = c->outer;
-    return c->a ? c->a == x && c->b == y : x == y;
+    for (; c; c = c->outer)
+        if (c->a && (c->a == x || c->b == y)) return c->a == x && c->b == y;
+    return x == y;
+}
+
+/* A lambda's parameter, the impure call with a loop, has its lambda's number and a position. */
+static bool lambda_parameters_correspond(const struct pairing *c, const struct expr *x,
+                                         const struct expr *y)
+{
+    const int64_t a = x->list.first->expr->value.i, b = y->list.first->expr->value.i;
+
+    if (x->list.last->expr->value.i != y->list.last->expr->value.i) return false;
+    for (; c; c = c->outer)
+        if (c->lambda_a == a || c->lambda_b == b) return c->lambda_a == a && c->lambda_b == b;
+    return a == b;
 }
 
 static bool lists_alike(const struct pairing *c, const struct items *a, const struct items *b)
@@ -63,8 +82,8 @@ static bool from_clauses_alike(const struct pairing *c)
     const struct source *a = c->a->from.first, *b = c->b->from.first;
 
     for (; a && b; a = a->next, b = b->next)
-        if (a->table != b->table || a->function != b->function || a->join != b->join ||
-            a->match != b->match || !ctes_correspond(c, a->with, b->with) ||
+        if (a->join != b->join || a->match != b->match || a->function != b->function ||
+            !c->rules->tables(a, b) || !ctes_correspond(c, a->with, b->with) ||
             !lists_alike(c, &a->args, &b->args) || !exprs_alike(c, a->on, b->on) ||
             (!a->with && !selects_alike(c, a->select, b->select)))
             return false;
@@ -94,7 +113,7 @@ static bool values_clauses_alike(const struct pairing *c)
 static bool selects_alike(const struct pairing *outer, const struct select *a,
                           const struct select *b)
 {
-    const struct pairing c = {outer, a, b, outer->p, outer->params_alike};
+    const struct pairing c = {outer, a, b, outer->p, outer->rules, 0, 0};
 
     if (!a || !b) return a == b;
     return a->compound == b->compound && a->distinct == b->distinct && a->rolled == b->rolled &&
@@ -123,16 +142,34 @@ static APART bool operations_alike(const struct expr *x, const struct expr *y)
     return sdb__expr_same(&nodes[0], &nodes[1]);
 }
 
+/* A call has the number of its lambda as its `source`, and as its second to last argument. */
+static APART bool lambda_calls_alike(const struct pairing *c, const struct expr *x,
+                                     const struct expr *y)
+{
+    const struct pairing inner = {c, NULL, NULL, c->p, c->rules, x->source, y->source};
+    const struct item *a = x->list.first, *b = y->list.first;
+
+    if (x->list.count != y->list.count) return false;
+    for (; a; a = a->next, b = b->next)
+        if (a->next != x->list.last && !exprs_alike(&inner, a->expr, b->expr)) return false;
+    return true;
+}
+
 static bool exprs_alike(const struct pairing *c, const struct expr *x, const struct expr *y)
 {
     if (!x || !y) return x == y;
     while (sdb__expr_is_check(x)) x = x->list.first->expr;
     while (sdb__expr_is_check(y)) y = y->list.first->expr;
     if (x->kind != y->kind) return false;
-    if (x->kind == EXPR_PARAM) return c->params_alike(c->p, x, y);
+    if (x->kind == EXPR_PARAM) return c->rules->params(c->p, x, y);
     if (x->kind == EXPR_COLUMN)
         return x->column == y->column && sources_correspond(c, x->source, y->source);
-    return operations_alike(x, y) && (!x->select || x->column == y->column) &&
+    if (!operations_alike(x, y)) return false;
+    if (x->kind == EXPR_CALL && x->function->loop && x->function->purity == IMPURE)
+        return lambda_parameters_correspond(c, x, y);
+    if (x->kind == EXPR_CALL && x->function->bind && x->function->loop && x->source)
+        return lambda_calls_alike(c, x, y);
+    return (!x->select || x->column == y->column) &&
            owners_correspond(c, x->owner, y->owner) && exprs_alike(c, x->left, y->left) &&
            exprs_alike(c, x->right, y->right) && lists_alike(c, &x->list, &y->list) &&
            exprs_alike(c, x->filter, y->filter) && windows_alike(c, x->window, y->window) &&
@@ -140,7 +177,7 @@ static bool exprs_alike(const struct pairing *c, const struct expr *x, const str
 }
 
 bool sdb__expr_alike(struct parse *p, const struct expr *x, const struct expr *y,
-                     params_alike_fn params_alike)
+                     const struct alike_rules *rules)
 {
-    return exprs_alike(&(struct pairing){.p = p, .params_alike = params_alike}, x, y);
+    return exprs_alike(&(struct pairing){.p = p, .rules = rules}, x, y);
 }

@@ -11,10 +11,13 @@
 
 #include "sql-lite-frontend/parse/parse.h"
 
-/* Decides whether two parameters are alike. */
-typedef bool (*params_alike_fn)(struct parse *p, const struct expr *x, const struct expr *y);
+/* The comparisons that need higher layers. The sources need not have tables. */
+struct alike_rules {
+    bool (*params)(struct parse *p, const struct expr *x, const struct expr *y);
+    bool (*tables)(const struct source *x, const struct source *y);
+};
 
 bool sdb__expr_alike(struct parse *p, const struct expr *x, const struct expr *y,
-                     params_alike_fn params_alike);
+                     const struct alike_rules *rules);
 
 #endif

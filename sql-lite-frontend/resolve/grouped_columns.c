@@ -48,6 +48,23 @@ static bool has_same_binding(struct parse *p, const struct expr *x, const struct
            sdb__value_compare(a->value, b->value, ORDERED_BYTES) == 0;
 }
 
+/* Each source that reads a file, a materialized view or an eponymous module has a table of its own. */
+static bool tables_alike(const struct source *x, const struct source *y)
+{
+    const struct table *a = x->table, *b = y->table;
+
+    if (a == b || !a || !b) return a == b;
+    if (!a->spec || !b->spec || a->database != b->database ||
+        sdb__name_compare(x->name, y->name) != 0)
+        return false;
+    for (unsigned i = 0; i < a->spec->arg_count && i < b->spec->arg_count; i++)
+        if (strcmp(a->spec->args[i], b->spec->args[i]) != 0) return false;
+    return a->spec->arg_count == b->spec->arg_count;
+}
+
+static const struct alike_rules by_number = {is_same_param, tables_alike};
+static const struct alike_rules by_value = {has_same_binding, tables_alike};
+
 static bool is_leaf(const struct expr *x)
 {
     return x->kind == EXPR_VALUE || x->kind == EXPR_PARAM || x->kind == EXPR_COLUMN;
@@ -65,17 +82,17 @@ static bool is_earlier_term(const struct select *core, const struct item *end, c
 static struct expr *find_original(struct parse *p, const struct select *core,
                                   const struct item *term, const struct expr *x, bool matches_all)
 {
-    const params_alike_fn params = matches_all ? has_same_binding : is_same_param;
+    const struct alike_rules *rules = matches_all ? &by_value : &by_number;
 
     for (const struct item *i = core->result.first; x->identity && i; i = i->next)
         if (i->expr->identity == x->identity) return i->expr;
     if (is_leaf(x)) return NULL;
     for (const struct item *i = core->result.first; i; i = i->next)
         if ((matches_all || !is_earlier_term(core, term, i->expr)) &&
-            !sdb__expr_is_check(i->expr) && sdb__expr_alike(p, i->expr, x, params))
+            !sdb__expr_is_check(i->expr) && sdb__expr_alike(p, i->expr, x, rules))
             return i->expr;
     for (const struct item *i = core->group.first; matches_all && i != term; i = i->next)
-        if (sdb__expr_alike(p, i->expr, x, params)) return i->expr;
+        if (sdb__expr_alike(p, i->expr, x, rules)) return i->expr;
     return NULL;
 }
 
@@ -136,7 +153,7 @@ static bool copy_if_alike(struct parse *p, struct expr *x, struct expr *key)
     const uint32_t at = x->at;
     struct items copy;
 
-    if (is_leaf(key) || !sdb__expr_alike(p, key, x, has_same_binding)) return false;
+    if (is_leaf(key) || !sdb__expr_alike(p, key, x, &by_value)) return false;
     copy = sdb__items_copy(p, &(struct items){&one, &one, 1});
     if (p->status == SDB_OK) *x = *copy.first->expr;
     x->at = at;

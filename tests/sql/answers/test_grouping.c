@@ -142,6 +142,10 @@ START_TEST(the_standard_dialect_matches_only_what_is_written_alike)
     create_tables(1);
     check_terms("SELECT @ AS v, v + 1, grouping(v) FROM u GROUP BY ROLLUP (#) ORDER BY v",
                 "echo(k)", "1|2|0;2|3|0;NULL|NULL|1");
+    check_terms("SELECT @ AS v FROM u GROUP BY ROLLUP (#) HAVING @ IS NULL",
+                "list_transform([1], lambda x: x + k)", "NULL");
+    BALKS("SELECT list_reduce([1, k], lambda x, y: x - y) FROM u "
+          "GROUP BY list_reduce([1, k], lambda x, y: y - x)", "column k must be in GROUP BY");
     BALKS("SELECT draw() AS v, v + 1 FROM u GROUP BY k", "only if it is in GROUP BY");
     BALKS("SELECT echo(k + 1) FROM t GROUP BY echo(k)", "column k must be in GROUP BY");
     BALKS("SELECT (SELECT count(*) FROM u WHERE u.k < t.k) FROM t "
@@ -253,6 +257,8 @@ START_TEST(a_maintained_view_skips_rejected_rows)
        "FILTER (WHERE json_valid(body)) FROM t GROUP BY v;"
        "INSERT INTO t VALUES (0, 1, '{'); DELETE FROM t WHERE id <= 3");
     GIVES("SELECT * FROM m ORDER BY v", "0|1998;1|1998");
+    check_terms("SELECT @ AS v FROM u GROUP BY ROLLUP (#) ORDER BY grouping(@), v",
+                "(SELECT count(*) FROM m WHERE m.v = u.k)", "0;1;NULL");
 }
 END_TEST
 
