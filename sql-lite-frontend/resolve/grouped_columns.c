@@ -4,6 +4,7 @@
 
 #include "sql-lite-frontend/expr/alike.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/types/type_param.h"
 
 /* ---- the terms ---------------------------------------------------------------------------- */
@@ -48,7 +49,7 @@ static bool has_same_binding(struct parse *p, const struct expr *x, const struct
            sdb__value_compare(a->value, b->value, ORDERED_BYTES) == 0;
 }
 
-/* Each source that reads a file, a materialized view or an eponymous module has a table of its own. */
+/* A source that reads a file, a materialized view or an eponymous module has its own table. */
 static bool tables_alike(const struct source *x, const struct source *y)
 {
     const struct table *a = x->table, *b = y->table;
@@ -135,6 +136,13 @@ void sdb__resolve_group_terms(struct resolver *r, struct select *core, bool has_
 }
 
 /* ---- their uses --------------------------------------------------------------------------- */
+
+void sdb__allow_grouping_aliases(const struct resolver *r, const struct expr *call)
+{
+    if (!sdb__calls_builtin(r, call, "grouping", call->list.count)) return;
+    for (const struct item *i = call->list.first; i; i = i->next)
+        i->expr->is_standard |= i->expr->kind == EXPR_NAME;
+}
 
 bool sdb__expr_is_group_term(const struct select *core, const struct expr *x)
 {

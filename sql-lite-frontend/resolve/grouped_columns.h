@@ -22,6 +22,8 @@
 void sdb__identify_result(struct resolver *r, struct expr *x);
 /* Resolves the terms in core->group. `has_sets`: they are those of grouping sets. */
 void sdb__resolve_group_terms(struct resolver *r, struct select *core, bool has_sets);
+/* SQLite has no GROUPING(), so such a call may have aliases as arguments in both dialects. */
+void sdb__allow_grouping_aliases(const struct resolver *r, const struct expr *call);
 /* Whether a resolved expression is a term of GROUP BY. */
 bool sdb__expr_is_group_term(const struct select *core, const struct expr *x);
 /* Makes the parts of `x` that are written like a term read that term. `x` may be NULL. */

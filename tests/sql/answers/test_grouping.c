@@ -9,7 +9,7 @@ enum { ROW_COUNT = 3000, TEXT_MAX = 1024, SETUP_COUNT = 4 };
 
 static unsigned draws, echoes;
 
-/* draw() returns 0 to 4 in an irregular order, and echo(x) the integer x. Both count their calls. */
+/* draw() returns 0 to 4 in a mixed order, and echo(x) the integer x. Both count their calls. */
 static sdb_status call_draw(sdb_call *call)
 {
     sdb_give_int(call, (++draws * 2654435761U >> 16) % 5);
@@ -91,6 +91,8 @@ START_TEST(an_alias_a_position_and_the_expression_agree)
         check_terms("SELECT @ AS v, count(*) FROM t GROUP BY # ORDER BY v", key, "0|1000;1|2000");
         check_terms("SELECT @ AS v, (@) + 1, grouping(@), count(*) FROM t GROUP BY ROLLUP (#) "
                     "ORDER BY 4", key, "0|1|0|1000;1|2|0|2000;NULL|NULL|1|3000");
+        check_terms("SELECT @ AS v, grouping(v) FROM t GROUP BY ROLLUP (#) ORDER BY 2, 1", key,
+                    "0|0;1|0;NULL|1");
         check_terms("FROM (SELECT @ AS v, count(*) FROM t GROUP BY CUBE (#) HAVING (@) IS NULL)",
                     key, "NULL|3000");
         check_terms("SELECT (SELECT @ AS v FROM t GROUP BY GROUPING SETS ((#), (v), ()) "
@@ -224,7 +226,8 @@ START_TEST(a_rejected_row_causes_no_error)
             }
     BALKS("SELECT max(body ->> 'ms') FILTER (WHERE k < 2) FROM t", "JSON");
     BALKS("SELECT max(body ->> 'ms') FILTER (WHERE k > 0), min(body ->> 'ms') FROM t", "JSON");
-    if (_i & 1) BALKS("SELECT max(9223372036854775807 + k) FILTER (WHERE k < 2) FROM t", "overflow");
+    if (_i & 1)
+        BALKS("SELECT max(9223372036854775807 + k) FILTER (WHERE k < 2) FROM t", "overflow");
 }
 END_TEST
 
