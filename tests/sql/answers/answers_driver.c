@@ -110,6 +110,28 @@ static sdb_status call_twice(sdb_call *call)
     return SDB_OK;
 }
 
+/* nonzero(x) returns the integer x, and fails for 0. */
+static sdb_status call_nonzero(sdb_call *call)
+{
+    sdb_give_int(call, sdb_arg_int(call, 0));
+    return sdb_arg_int(call, 0) ? SDB_OK : sdb_call_fail(call, SDB_INVALID, "the argument is 0");
+}
+
+/* unsteady(x) returns the integer x, and draw(x) a number from 0 to 6. Neither is declared pure. */
+static sdb_status call_unsteady(sdb_call *call)
+{
+    if (sdb_arg_type(call, 0) != SDB_NULL) sdb_give_int(call, sdb_arg_int(call, 0));
+    return SDB_OK;
+}
+
+static sdb_status call_draw(sdb_call *call)
+{
+    static unsigned calls;
+
+    sdb_give_int(call, (++calls * 2654435761U >> 16) % 7);
+    return SDB_OK;
+}
+
 static sdb_status key_backwards(sdb_call *call)
 {
     const sdb_slice text = sdb_arg_text(call, 0);
@@ -121,9 +143,9 @@ static sdb_status key_backwards(sdb_call *call)
     return SDB_OK;
 }
 
-static void define_function(sdb_sql *sql, const char *name, sdb_call_fn each)
+static void define_function(sdb_sql *sql, const char *name, unsigned flags, sdb_call_fn each)
 {
-    const sdb_function function = {sizeof function, name, 1, SDB_FUNCTION_PURE, .each = each};
+    const sdb_function function = {sizeof function, name, 1, flags, .each = each};
 
     if (sdb_sql_define(sql, &function) != SDB_OK) driver_fail(name);
 }
@@ -154,8 +176,11 @@ int main(int argc, char **argv)
     if (sdb_open(argv[1], &options, &db) != SDB_OK ||
         sdb_sql_open(db, &sql_options, &d.sql) != SDB_OK)
         driver_fail("open");
-    define_function(d.sql, "twice", call_twice);
-    define_function(d.sql, "collate backwards", key_backwards);
+    define_function(d.sql, "twice", SDB_FUNCTION_PURE, call_twice);
+    define_function(d.sql, "nonzero", SDB_FUNCTION_PURE, call_nonzero);
+    define_function(d.sql, "unsteady", 0, call_unsteady);
+    define_function(d.sql, "draw", 0, call_draw);
+    define_function(d.sql, "collate backwards", SDB_FUNCTION_PURE, key_backwards);
     sdb_sql_on_progress(d.sql, exceeds_limits, &d);
     while (getline(&line, &capacity, stdin) > 0) {
         line[strcspn(line, "\n")] = '\0';

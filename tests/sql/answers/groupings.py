@@ -68,7 +68,7 @@ def grouped_query(generator: "Generator", rest: str, aliases: list[str]) -> str:
     distinct = "" if "LIMIT" in tail else pick("", "", "DISTINCT ")
     plain_extra, plain_tail = (re.sub("<([vw])>", r"\1", text) for text in (extra, tail))
     return (f"SELECT {distinct}⟦{results}, count(*), {total}"
-            f"{named(extra, generator.data.dialect == 'standard')}"
+            f"{named(extra, generator.data.dialect == 'standard' or 'grouping' in extra)}"
             f"¦v, w, count(*), {plain_total}{plain_extra} FROM (SELECT {results}, a.id AS n⟧{rest}"
             f"⟦ GROUP BY {written}{named(tail)}"
             f"¦) GROUP BY {clause.format('v', 'w', 'v')}{plain_tail}⟧")

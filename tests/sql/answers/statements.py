@@ -2,6 +2,7 @@
 """Generates statements whose answers depend neither on the order of rows nor on rounding."""
 import random
 
+from groupings import filtered_window, grouped_query, random_labels
 from sources import NAMES, POINT, SCANNED, SEARCHED, TABLES, TYPES, VECTOR, value
 
 JOINS = ["JOIN"] * 10 + ["LEFT JOIN"] * 4 + ["RIGHT JOIN", "FULL JOIN", "SEMI JOIN", "ANTI JOIN"]
@@ -231,6 +232,8 @@ class Generator:
             f"SELECT {column()}, {call} "
             f"OVER (PARTITION BY {column()} ORDER BY {column()}{frame}){rest}",
             *[self.analysis(f"SELECT {column()}, {column()}, {column('id f k x')}{rest}")] * 3,
+            *[grouped_query(self, rest, aliases)] * 2,
+            self.pick(filtered_window, random_labels)(self, rest),
             self.pick(self.shared_cte, self.ordered_compound)(),
             f"SELECT {three}{rest} § {self.filter(self.pick(*aliases))}")
 

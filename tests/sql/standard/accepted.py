@@ -65,6 +65,20 @@ def fault_in_duckdb(case: Case) -> object:
 
 
 @rule
+def lambda_in_subquery_reads_outer_column(case: Case) -> object:
+    """DuckDB does not find the columns of an outer query in the body of a lambda."""
+    return (_duckdb_fails(case, r'Referenced column "\w+" not found in FROM clause')
+            and re.search(r"\(SELECT .*(lambda| FOR )", case.step))
+
+
+@rule
+def struct_in_subquery_reads_outer_column(case: Case) -> object:
+    """DuckDB loses the name of a field whose value has a column of an outer query."""
+    return (_duckdb_fails(case, "Need named argument for struct pack")
+            and re.search(r"\(SELECT .*(\{'a': |struct_pack)", case.step))
+
+
+@rule
 def error_ends_transaction(case: Case) -> object:
     """In sdb, a statement that fails leaves its transaction usable."""
     return _duckdb_fails(case, "Current transaction is aborted")

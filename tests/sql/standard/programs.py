@@ -2,11 +2,13 @@
 """Generates the program of a seed: tables, files and views, then queries and writes."""
 
 import re
+from functools import partial
 
 import sources
 import statements
 import template
 from expressions import Scope
+from groupings import grouped_query
 from vocabulary import ASSIGNABLE, KINDS, Dice
 
 STEPS = 150
@@ -238,6 +240,8 @@ class Program:
                 self.create_view()
             elif roll < 0.07:
                 self.copy_to_new_table()
+            elif roll < 0.14:
+                self.steps.append(grouped_query(self.dice, partial(self.fill, self.scope())))
             elif roll > 0.99 and self.is_writable:
                 self.transaction()
             elif roll > 0.8 and self.is_writable:

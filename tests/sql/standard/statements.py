@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules of whole statements, in the notation of expressions.py. $ is the table or view."""
 
-_AGGREGATES = [
+# An argument that fails for the rows that FILTER rejects. DuckDB would compute it for them.
+_CAST = "⟦(CASE WHEN id % 3 = 0 THEN 'x' ELSE id::TEXT END)::BIGINT¦id⟧) FILTER (WHERE id % 3 > 0)"
+_SUM = "⟦id + 9223372036854775802 - 9223372036854775802¦id⟧) FILTER (WHERE id < 6«?: AND {b}»)"
+AGGREGATES = [
     "count(*)", "count({A})", "{min|max}({A})", "sum({n})", "sum({p})", "sum({r})",
     "avg({n})", "avg({p})", "avg({r})", "sum({q})", "sum({n}) FILTER (WHERE {b})",
-    "count(*) FILTER (WHERE {b})"]
+    "count(*) FILTER (WHERE {b})", "{sum|max|count}(" + _CAST, "{sum|min}(" + _SUM]
 _OTHER_AGGREGATES = [
     "count(DISTINCT {A})", "sum(DISTINCT {n})", "sum(DISTINCT {p})", "{bool_and|bool_or}({b})",
     "bit_{and|or|xor}({n})", "{stddev_pop|var_samp}({n.})", "median({n})", "median({r})",
@@ -12,7 +15,8 @@ _OTHER_AGGREGATES = [
     "covar_pop({n.}, {r.})", "{arg_min|arg_max}({A}, id)",
     "{first|last|any_value}({A} ORDER BY id{| DESC})", "string_agg({s}, '{,|}' ORDER BY id)",
     "list({E} ORDER BY id)", "list({ts} ORDER BY id)", "list({ln} ORDER BY id DESC)",
-    "list_sort(list(DISTINCT {n}))", "list({st} ORDER BY id) FILTER (WHERE {b})"]
+    "list_sort(list(DISTINCT {n}))", "list({st} ORDER BY id) FILTER (WHERE {b})",
+    "{count|sum}(DISTINCT " + _SUM, "list({n} ORDER BY " + _CAST]
 _WINDOWS = [
     "{row_number|rank}() OVER (PARTITION BY {A} ORDER BY {B}, id)",
     "{rank|dense_rank|percent_rank|cume_dist}() OVER (ORDER BY {A}{| DESC| NULLS FIRST})",
@@ -22,7 +26,8 @@ _WINDOWS = [
     "{sum|avg}({p}) OVER (PARTITION BY {A} ORDER BY id)", "sum({n}) OVER (ORDER BY {A})",
     "count(*) OVER (ORDER BY {ts.} RANGE INTERVAL 30 DAY PRECEDING)",
     "sum({n}) OVER (ORDER BY {n.} RANGE BETWEEN 2 PRECEDING AND 7 FOLLOWING)",
-    "list({n}) OVER (ORDER BY id ROWS 1 PRECEDING)"]
+    "list({n}) OVER (ORDER BY id ROWS 1 PRECEDING)",
+    *("{sum|max}(" + call + " OVER ({|ORDER BY id ROWS 2 PRECEDING})" for call in (_CAST, _SUM))]
 # An expression that can fail is alone in its statement, so both engines evaluate it for each row.
 _FALLIBLE = [
     "{s.}::{BIGINT|DOUBLE|DECIMAL(4,1)|BOOLEAN|DATE|TIME|UUID|BIGINT[]}",
@@ -44,9 +49,9 @@ QUERIES = [
     ["SELECT id FROM $ WHERE {b}", "SELECT id, {A.} FROM $ WHERE {A.} {=} {A!}«?: AND {b}»",
      "SELECT id FROM $ WHERE {A.} {=} {'A}", "SELECT count(*) FROM $ WHERE {b}«?: AND {b}»"],
     [f"SELECT id, {rule} FROM $" for rule in _FALLIBLE + _REALS],
-    [f"SELECT {rule} FROM ${_WHERE}" for rule in _AGGREGATES + _OTHER_AGGREGATES],
+    [f"SELECT {rule} FROM ${_WHERE}" for rule in AGGREGATES + _OTHER_AGGREGATES],
     [f"SELECT {{B}} AS v, {rule} FROM ${_WHERE} GROUP BY 1«?:{{|| HAVING count(*) > 1}}»"
-     for rule in _AGGREGATES + _OTHER_AGGREGATES],
+     for rule in AGGREGATES + _OTHER_AGGREGATES],
     [f"SELECT id, {rule} FROM $" for rule in _WINDOWS] + [
         "SELECT {A} AS v, id FROM $ ORDER BY v{| DESC| NULLS FIRST}, id"
         "{| LIMIT 3| LIMIT 4 OFFSET 2}↕",
@@ -75,9 +80,9 @@ JOINS = ["SELECT id, o_id FROM $ {|LEFT |FULL }JOIN other ON @" + _WHERE,
          "SELECT id, (SELECT max(o_id) FROM other WHERE @) FROM $"]
 CURRENT_VIEWS = [
     ["SELECT id, {A} AS v, {B} AS w FROM $" + _WHERE, "SELECT DISTINCT {A} AS v FROM $"],
-    [f"SELECT {rule} AS v, count(*) AS w FROM ${_WHERE}" for rule in _AGGREGATES],
-    [f"SELECT {{B}} AS v, {rule} AS w FROM ${_WHERE} GROUP BY 1" for rule in _AGGREGATES],
-    [f"SELECT o_id AS v, {rule} AS w FROM $ JOIN other ON @ GROUP BY 1" for rule in _AGGREGATES],
+    [f"SELECT {rule} AS v, count(*) AS w FROM ${_WHERE}" for rule in AGGREGATES],
+    [f"SELECT {{B}} AS v, {rule} AS w FROM ${_WHERE} GROUP BY 1" for rule in AGGREGATES],
+    [f"SELECT o_id AS v, {rule} AS w FROM $ JOIN other ON @ GROUP BY 1" for rule in AGGREGATES],
 ]
 OTHER_VIEWS = [[f"SELECT {{B}} AS v, {rule} AS w FROM $ GROUP BY 1" for rule in _OTHER_AGGREGATES],
                [f"SELECT id, {rule} AS v FROM $" for rule in _WINDOWS]]

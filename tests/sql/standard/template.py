@@ -5,7 +5,7 @@
 «?:text»       a clause that the shrinker may drop
 ‹TYPE=value›   a literal
 ‹?TYPE=value›  a bound parameter in sdb, and the same literal in DuckDB
-⟦ours¦theirs⟧  one text for sdb and another for DuckDB
+⟦ours¦theirs⟧  one text for sdb and another for DuckDB; they may be nested
 ↕              the order of the rows is compared
 """
 
@@ -14,7 +14,7 @@ import re
 ORDERED = "↕"
 VALUE = re.compile(r"‹(\??)([^=›]*)=([^›]*)›")
 _MARKS = re.compile(r"«[\w?]+:|[»↕]")
-_EITHER = re.compile("⟦([^¦]*)¦([^⟧]*)⟧")
+_EITHER = re.compile("⟦([^⟦¦⟧]*)¦([^⟦¦⟧]*)⟧")
 
 
 def literal(type_name: str, value: str) -> str:
@@ -29,9 +29,16 @@ def literal(type_name: str, value: str) -> str:
     return quoted if type_name == "TEXT" else f"({quoted}::{type_name})"
 
 
+def without_marks(step: str) -> str:
+    """Removes the marks for the shrinker and for the order."""
+    return _MARKS.sub("", step)
+
+
 def _one_side(step: str, side: int) -> str:
-    step = _MARKS.sub("", step)
-    return _EITHER.sub(lambda match: match[side], step) if "⟦" in step else step
+    step, replaced = without_marks(step), 1
+    while replaced:
+        step, replaced = _EITHER.subn(lambda match: match[side], step)
+    return step
 
 
 def for_duckdb(step: str) -> str:
@@ -67,5 +74,5 @@ def file_of(step: str) -> tuple[str, str] | None:
     """Returns the name and the content of a step `.file NAME LINE¶LINE¶`."""
     if not step.startswith(".file "):
         return None
-    _, name, content = _MARKS.sub("", step).split(" ", 2)
+    _, name, content = without_marks(step).split(" ", 2)
     return name, content.replace("¶", "\n")
