@@ -1,89 +1,56 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* assigned_values.c: fills in DEFAULT, and applies the type rules, where columns get values. */
-#include <sdb/hook.h>
-#include <stdio.h>
-
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/expr/exprs.h"
-#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/checked_column.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/stored_params.h"
 #include "sql-lite-frontend/types/type_standard.h"
 
-/*
- * The functions below return their first argument, and may warn about it. The others are the
- * column's table, name and declared type. A statement reports equal warnings only once.
- */
-static void warn_of_column(const struct call *call, const struct value *const *args,
-                           const char *problem)
+/* These return their first argument, or refuse it. The others name the table and the column. */
+static sdb_status refuse_untyped(const struct call *call, const struct value *const *args,
+                                 const char *problem)
 {
-    char message[300];
-
-    (void)snprintf(message, sizeof message, "column %.*s.%.*s %s",
-                   (int)(args[1]->size < 60 ? args[1]->size : 60), (const char *)args[1]->data,
-                   (int)(args[2]->size < 60 ? args[2]->size : 60), (const char *)args[2]->data,
-                   problem);
-    sdb_sql_warn(call->run->sql, message);
+    call->run->broken = CONFLICT_ABORT;
+    return FAIL(SDB_CONSTRAINT, "column %.*s.%.*s: %s", (int)args[1]->size,
+                (const char *)args[1]->data, (int)args[2]->size, (const char *)args[2]->data,
+                problem);
 }
 
-static sdb_status watch_interval(const struct call *call, const struct value *const *args,
+static sdb_status guard_interval(const struct call *call, const struct value *const *args,
                                  unsigned count, struct value *out)
 {
     (void)count;
     *out = *args[0];
-    if (out->type == VALUE_TEXT)
-        warn_of_column(call, args, "has no type, so an INTERVAL in it compares as text; declare "
-                                   "it INTERVAL");
-    return SDB_OK;
+    return out->type == VALUE_TEXT ? refuse_untyped(call, args, UNTYPED_INTERVAL_PROBLEM) : SDB_OK;
 }
 
-static sdb_status watch_decimal(const struct call *call, const struct value *const *args,
+static sdb_status guard_decimal(const struct call *call, const struct value *const *args,
                                 unsigned count, struct value *out)
 {
     struct value number;
 
     (void)count;
     *out = *args[0];
-    if (sdb__decimal_as_plain(*out).type == VALUE_TEXT &&
-        sdb__numeral_read(out->data, out->size, &number) == NUMERAL_WHOLE)
-        warn_of_column(call, args, "has no type, so a DECIMAL of more than 15 digits in it "
-                                   "compares as text; declare it DECIMAL");
-    return SDB_OK;
+    if (sdb__decimal_as_plain(*out).type != VALUE_TEXT ||
+        sdb__numeral_read(out->data, out->size, &number) != NUMERAL_WHOLE)
+        return SDB_OK;
+    return refuse_untyped(call, args, "a DECIMAL of more than 15 digits would compare as text in a "
+                          "column without a type; declare the column DECIMAL, or cast the value to "
+                          "DOUBLE or TEXT");
 }
 
-static sdb_status watch_geometry(const struct call *call, const struct value *const *args,
-                                 unsigned count, struct value *out)
-{
-    const char *declared = sdb__string_keep(call->arena, (const char *)args[3]->data,
-                                            args[3]->size);
-    sdb_status status = SDB_OK;
-
-    (void)count;
-    *out = *args[0];
-    if (!declared) return SDB_NOMEM;
-    EACH_FEATURE(feature)
-        if ((*feature)->check_geometry && out->type != VALUE_NULL)
-            ASIDE(status = (*feature)->check_geometry(declared, *out, call->arena, NULL));
-    if (status == SDB_OK || status == SDB_NOMEM) return status;
-    warn_of_column(call, args, sdb__type_name_is_geography(declared)
-                                   ? "got a value that is not valid for its type, as when latitude "
-                                     "and longitude are swapped; a cast to it names the cause"
-                                   : "got a value that is not valid for its spatial type; a cast "
-                                     "to that type names the cause");
-    return SDB_OK;
-}
-
-static void watch_value(struct parse *p, const struct function *f, const struct table *table,
+static void guard_value(struct parse *p, const struct function *f, const struct table *table,
                         const struct column *column, struct expr **at)
 {
-    const char *const texts[] = {table->name, column->name, column->type ? column->type : ""};
+    const char *const texts[] = {table->name, column->name};
     struct strict type;
 
     if (p->status != SDB_OK || expr_is_null_literal(*at)) return;
@@ -97,31 +64,21 @@ static void watch_value(struct parse *p, const struct function *f, const struct 
     sdb__expr_set_type(p, *at, type);
 }
 
-static const struct function geometry_watcher = {.name = "stored_geometry", 4, 4, PURE_IN_RUN,
-                                                 watch_geometry};
-
-/* Not a geometry column, in which SQLite's spatial extensions keep formats of their own. */
-static bool is_unchecked_geography(const struct table *table, const struct column *column)
-{
-    return !table->is_standard && !table_is_virtual(table) && !column->is_spatial && column->type &&
-           sdb__type_name_is_geography(column->type);
-}
-
-/* For a column that neither converts nor checks its values. */
-static void type_unconverted_value(struct parse *p, const struct table *table,
-                                   const struct column *column, struct expr **at)
+void sdb__change_type_untyped(struct parse *p, const struct table *table,
+                              const struct column *column, struct expr **at)
 {
     static const struct function
-        interval = {.name = "stored_interval", 4, 4, PURE_IN_RUN, watch_interval},
-        decimal = {.name = "stored_decimal", 4, 4, PURE_IN_RUN, watch_decimal};
+        interval = {.name = "stored_interval", 3, 3, PURE_IN_RUN, guard_interval},
+        decimal = {.name = "stored_decimal", 3, 3, PURE_IN_RUN, guard_decimal};
+
+    if (!*at || column->affinity > AFFINITY_BLOB) return;
+    sdb__type_as_plain_number(p, at);
+    if (!strict_is_dynamic(column->strict) || table_is_virtual(table)) return;
     const unsigned type = (*at)->strict.type;
 
     sdb__type_as_stored_number(p, at);
-    if (table->is_standard && !column->is_spatial && column->type &&
-        sdb__type_name_is_spatial(column->type))
-        watch_value(p, &geometry_watcher, table, column, at);
-    else if (type == STRICT_INTERVAL || type == STRICT_DECIMAL)
-        watch_value(p, type == STRICT_INTERVAL ? &interval : &decimal, table, column, at);
+    if (type == STRICT_INTERVAL || type == STRICT_DECIMAL)
+        guard_value(p, type == STRICT_INTERVAL ? &interval : &decimal, table, column, at);
 }
 
 /* `may_promote`: no GROUP BY or ORDER BY holds an untyped copy of the values. */
@@ -147,12 +104,7 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
             sdb__nested_guard(p, &i->expr, column->strict);
         if (column) sdb__type_assigned_arithmetic(p, &i->expr, column->strict);
         if (column && !strict_is_own(column->strict)) sdb__type_as_plain_time(p, &i->expr);
-        if (column && column->affinity <= AFFINITY_BLOB) sdb__type_as_plain_number(p, &i->expr);
-        if (column && column->affinity <= AFFINITY_BLOB && strict_is_dynamic(column->strict) &&
-            !table_is_virtual(table))
-            type_unconverted_value(p, table, column, &i->expr);
-        if (column && is_unchecked_geography(table, column))
-            watch_value(p, &geometry_watcher, table, column, &i->expr);
+        if (column) sdb__change_type_untyped(p, table, column, &i->expr);
         if (p->is_standard && column && strict_is_nested(column->strict))
             sdb__type_defer_error(p, i->expr); /* as for [day - ?] */
     }

@@ -125,6 +125,9 @@ SDB_MUST_USE sdb_status sdb__bulk_run(struct bulk_run *bulk, struct changer *cha
  */
 SDB_MUST_USE sdb_status sdb__bulk_drain(struct changer *changer);
 
+/* If the column has no type, makes the value at *at one that keeps its order there, or fails. */
+void sdb__change_type_untyped(struct parse *p, const struct table *table,
+                              const struct column *column, struct expr **at);
 /* Sets c->writer->type_checks, once the targets are known (type_checks.c). */
 void sdb__type_checks_plan(const struct changer *c);
 

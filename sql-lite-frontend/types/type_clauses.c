@@ -2,6 +2,7 @@
 /* type_clauses.c: the rules for the conditions and the order of a query (typing.h). */
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/type_document.h"
+#include "sql-lite-frontend/types/type_mixed_order.h"
 #include "sql-lite-frontend/types/typing.h"
 
 void sdb__type_select_clauses(struct parse *p, struct select *core)
@@ -10,7 +11,9 @@ void sdb__type_select_clauses(struct parse *p, struct select *core)
     sdb__type_condition(p, &core->where);
     sdb__type_condition(p, &core->having);
     for (struct source *s = core->from.first; s; s = s->next) sdb__type_condition(p, &s->on);
-    if (!core->before && !core->compound) sdb__type_member_order(p, core->order.first);
+    if (core->before || core->compound) return;
+    sdb__type_member_order(p, core->order.first);
+    if (core->is_standard) sdb__type_mixed_terms(p, core->order.first);
 }
 
 static bool is_truth_word(const struct expr *x)

@@ -2,12 +2,11 @@
 /* type_document.c: see type_document.h. */
 #include "sql-lite-frontend/types/type_document.h"
 
-#include <sdb/hook.h>
 #include <string.h>
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
-#include "sql-lite-frontend/schema/session_calls.h"
+#include "sql-lite-frontend/types/type_mixed_order.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -108,19 +107,18 @@ static sdb_status finish_extreme_member(const struct call *call, void *state, st
     return SDB_OK;
 }
 
-static sdb_status warn_if_wrapped(const struct call *call, const struct value *const *args,
-                                  unsigned count, struct value *out)
+static sdb_status refuse_if_wrapped(const struct call *call, const struct value *const *args,
+                                    unsigned count, struct value *out)
 {
     struct value number;
     struct datetime t;
 
+    (void)call;
     (void)count;
     *out = *args[0];
-    if (read_wrapped_date(*out, &t) || read_wrapped_number(*out, &number))
-        sdb__session_calls.warn(call->run->sql, "a document's date, long or decimal is ordered as "
-                                "the text of its Extended JSON here; cast it, as in "
-                                "(doc ->> 'at')::TIMESTAMP");
-    return SDB_OK;
+    if (!read_wrapped_date(*out, &t) && !read_wrapped_number(*out, &number)) return SDB_OK;
+    return FAIL(SDB_INVALID, "a document's date, long or decimal would be ordered as the text of "
+                "its Extended JSON here; cast it, as in (doc ->> 'at')::TIMESTAMP");
 }
 
 /* ---- expressions -------------------------------------------------------------------------- */
@@ -141,10 +139,9 @@ static bool is_member(const struct expr *x)
 }
 
 /* For a member that is both ordered and returned, so that it cannot be converted. */
-static void watch_member(struct parse *p, struct expr **at)
+static void guard_member(struct parse *p, struct expr **at)
 {
-    static const struct function f = {.name = "document_member", 1, 1, PURE_IN_RUN,
-                                      warn_if_wrapped};
+    static const struct function f = {.name = "document_member", 1, 1, PURE, refuse_if_wrapped};
 
     if (p->status == SDB_OK && is_member(*at))
         *at = sdb__expr_internal_call(p, &f, *at, (*at)->strict);
@@ -163,7 +160,7 @@ void sdb__type_as_member(struct parse *p, struct expr *x)
     if (!x->strict.flags) x->strict.flags = MEMBER_OF_DOCUMENT;
     if (!sdb__expr_calls(x, " min max least greatest ")) return;
     if (x->function->scalar || x->window) {
-        for (struct item *i = x->list.first; i; i = i->next) watch_member(p, &i->expr);
+        for (struct item *i = x->list.first; i; i = i->next) guard_member(p, &i->expr);
     } else if (is_member(x->list.first->expr) &&
                sdb__expr_collation(x->list.first->expr, &is_written) == ORDERED_BYTES) {
         x->function = sdb__expr_calls(x, " min ") ? &min : &max;
@@ -178,7 +175,10 @@ void sdb__type_compound_member_order(struct parse *p, struct select *last)
 
         if (i->expr->kind != EXPR_COLUMN) continue;
         slots = sdb__column_slots(p, last, (unsigned)i->expr->column, &count);
-        for (size_t k = 0; k < count; k++) watch_member(p, slots[k]);
+        for (size_t k = 0; k < count; k++) {
+            guard_member(p, slots[k]);
+            if (last->is_standard) sdb__type_refuse_quoted_numbers(p, slots[k]);
+        }
     }
 }
 
@@ -277,6 +277,7 @@ void sdb__type_member_operands(struct parse *p, struct expr *x)
     bool has_member = is_member(x->left) || is_member(x->right);
     struct strict to;
 
+    sdb__type_mixed_operands(p, x);
     if (p->status != SDB_OK) return; /* after a failed allocation, a list may be circular */
     if (x->kind == EXPR_CALL && (x->sorted || x->window)) convert_sort_keys(p, x);
     for (const struct item *i = x->list.first; i; i = i->next) has_member |= is_member(i->expr);

@@ -21,7 +21,7 @@ bool sdb__expr_chooses_member(const struct expr *x);
 void sdb__type_member_operands(struct parse *p, struct expr *x);
 /* Converts the marked terms of an ORDER BY. */
 void sdb__type_member_order(struct parse *p, struct item *terms);
-/* A compound can sort only by its results, so it warns of those that are Extended JSON. */
+/* A compound can sort only by its results, so it refuses Extended JSON and quoted numbers. */
 void sdb__type_compound_member_order(struct parse *p, struct select *last);
 
 #endif

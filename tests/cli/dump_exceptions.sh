@@ -31,6 +31,10 @@ check "a changed CHECK" "fails a CHECK" "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP
 check "a time as a number" "treats a time as a number" \
     "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, CHECK (b - a < 3600)) STRICT"
 check "a vector" "vector column" "CREATE TABLE t(v VECTOR(3)); INSERT INTO t VALUES('hello')"
+check "a missing number" "SERIAL column" "CREATE TABLE t(n SERIAL); INSERT INTO t VALUES(NULL)"
+check "a geography" "spatial column" "CREATE TABLE t(g geography); INSERT INTO t VALUES('here')"
+check "an untyped interval" "orders intervals as text" "/* sdb:standard */ CREATE TABLE
+    t(a TIMESTAMP, g AS (a - TIMESTAMP '2024-01-01')); INSERT INTO t VALUES($ten')"
 check "gap filling" "fill gaps" "CREATE TABLE m(at TIMESTAMP) STRICT; CREATE MATERIALIZED VIEW t AS
     SELECT time_bucket_gapfill('1h', at, $ten', $ten') AS hour, count(*) FROM m GROUP BY 1"
 

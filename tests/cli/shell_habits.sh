@@ -101,10 +101,11 @@ is "$("$sdb" t.sdb ".timeout 250" "PRAGMA busy_timeout")" 250 "it is the busy ti
 for table in 'TABLE t(id SERIAL PRIMARY KEY, v)' 'table if not exists main."t"(id bigserial, v)' \
     'TEMP TABLE t(v); ALTER TABLE [t] ADD id serial4'; do
     run "$sdb" :memory: "CREATE $table; INSERT INTO t(v) VALUES (1); SELECT typeof(id) FROM t"
-    like "$status:$out:$err" "0:null:sdb: warning: SERIAL*INTEGER PRIMARY KEY*" "$table warns"
+    like "$status:$out:$err" "1::*column t.id*INTEGER PRIMARY KEY*" "$table refuses NULL"
 done
 run "$sdb" :memory: "CREATE TABLE serial(serial TEXT, n SERIAL DEFAULT 1);
-    CREATE TABLE g(id SERIAL PRIMARY KEY, at geometry(Point))"
+    CREATE TABLE g(id SERIAL PRIMARY KEY, at geometry(Point));
+    INSERT INTO serial DEFAULT VALUES; INSERT INTO g DEFAULT VALUES"
 is "$status:$err" 0: "a column that gets a value, or is only named serial, does not"
 run "$sdb" semicolon.sdb "put s k 'v;'" 'put s k w;'
 like "$status:$err" "[12]:*put takes no final semicolon*keep it*" \

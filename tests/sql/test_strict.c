@@ -182,11 +182,11 @@ static const struct {
     {"geography", "'POINT(0 0)'", "round(ST_Distance(x, ST_Point(0, 1)))", ALL("110574.0")},
     {"geography(Point, 4326)", "ST_Point(0, 0)", "ST_SRID(x), x = ST_Point(0, 0)", ALL("4326|1")},
     {"geometry", "'POINT(0 0)'", "ST_Distance(x, ST_Point(0, 1))", ALL("1.0")},
-    /* The kinds that release 0.4.0 gave such columns do not check them. */
-    {"geometry", "'here'", "x", {"here", NULL, "here", "here", "here", NULL, NULL, "here"}},
-    {"geometry", "7", "x", {"7", NULL, "7", "7", "7", NULL, NULL, "7"}},
-    {"geography", "'POINT(0 91)'", "1", {"1", NULL, "1", "1", "1", NULL, NULL, "1"}},
-    {"geometry(Polygon)", "'POINT(0 0)'", "1", {"1", NULL, "1", "1", "1", NULL, NULL, "1"}},
+    /* In SQLite's plain tables, a geometry column may hold the formats of its extensions. */
+    {"geometry", "'here'", "x", {"here", NULL, "here", "here", "here", NULL, NULL, NULL}},
+    {"geometry", "7", "x", {"7", NULL, "7", "7", "7", NULL, NULL, NULL}},
+    {"geography", "'POINT(0 91)'", "1", ALL(NULL)},
+    {"geometry(Polygon)", "'POINT(0 0)'", "1", {"1", NULL, "1", "1", "1", NULL, NULL, NULL}},
 #undef ALL
 };
 

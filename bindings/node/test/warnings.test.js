@@ -49,14 +49,15 @@ test('each run of a statement emits its warning once', async t => {
 });
 
 test("a warning's stack has the caller", async t => {
-  const { db } = setUp(t);
-  const [warning] = await warningsOf(() => db.exec('CREATE TABLE t(id SERIAL)'));
+  const { db, query } = setUp(t);
+  const [warning] = await warningsOf(() => db.exec(query));
   ok(warning.stack.includes(__filename), warning.stack);
 });
 
 test('without a listener, a warning goes to standard error', () => {
-  const { stderr, status } =
-    runNode(['-e', `${PRELUDE} new Database(':memory:').exec('CREATE TABLE t(id SERIAL)')`]);
+  const dump = 'PRAGMA loading_dump = ON; BEGIN; CREATE TABLE t(id SERIAL); ' +
+    'INSERT INTO t VALUES (NULL); COMMIT';
+  const { stderr, status } = runNode(['-e', `${PRELUDE} new Database(':memory:').exec('${dump}')`]);
   equal(status, 0);
-  match(stderr, /\[SDB_WARNING\] SdbWarning: SERIAL/);
+  match(stderr, /\[SDB_WARNING\] SdbWarning: .*SERIAL/);
 });

@@ -360,7 +360,8 @@ START_TEST(a_notice_callback_takes_the_warnings_of_files)
     write_file(MOSTLY_NUMBERS);
     GIVES(with_path("SELECT count(*) FROM read_csv(@)"), "5");
     ck_assert(count == 1 && take_warnings() == 0);
-    GIVES("CREATE TABLE t(id SERIAL)", "");
+    GIVES("PRAGMA loading_dump = ON; BEGIN; CREATE TABLE t(id SERIAL);"
+          "INSERT INTO t VALUES (NULL); COMMIT", "");
     ck_assert(count == 1 && take_warnings() == 1);
 }
 END_TEST

@@ -128,8 +128,8 @@ def use_sql_panel(page, server):
     page.find("[role=status]", "Cancelled")
     page.submit(f'SELECT * FROM "{MARKUP}"')
     page.find(".error", MARKUP)
-    page.submit(f'CREATE TABLE "{MARKUP}"("{MARKUP}" SERIAL)')
-    page.find(".output .warning", "SERIAL does not number rows")
+    page.submit(f'CREATE TABLE "{MARKUP}"("{MARKUP}"); PRAGMA journal_size_limit = 0')
+    page.find(".output .warning", "has no effect")
     page.find("summary", MARKUP).click()
     page.find("aside li", MARKUP)
 

@@ -281,12 +281,13 @@ START_TEST(the_log_is_told_of_failures_and_of_what_the_program_says)
     RUN("CREATE TABLE t(a NOT NULL); SELECT 1");
     gives("SELECT b FROM t", "no such column: b");
     gives("INSERT INTO t SELECT NULL", "NOT NULL constraint failed: t.a");
-    RUN("CREATE TABLE numbered(id SERIAL)");
+    RUN("PRAGMA loading_dump = ON; BEGIN; CREATE TABLE n(id SERIAL);"
+        "INSERT INTO n VALUES (NULL); COMMIT");
     ck_assert_int_eq(reopen("file:x?mode=odd"), SQLITE_ERROR);
     ck_assert_str_eq(sqlite3_str_value(str),
                      "28 'own';1 no such column: b in \"SELECT b FROM t\";"
                      "1299 NOT NULL constraint failed: t.a in \"INSERT INTO t SELECT NUL;"
-                     "28 SERIAL does not number rows, and an omitted value is NULL; w;"
+                     "28 \"n\" is loaded as part of a dump, although a SERIAL column ho;"
                      "1 no such access mode: odd;");
     sqlite3_free(sqlite3_str_finish(str));
 }

@@ -295,8 +295,7 @@ START_TEST(a_decimal_is_a_number_in_a_column_without_a_type)
     DO("CREATE VIEW v AS SELECT x FROM log; CREATE TRIGGER h INSTEAD OF INSERT ON v BEGIN "
        "SELECT RAISE(ABORT, 'text') WHERE new.x > 500; END; INSERT INTO v SELECT p FROM t");
     GIVES("UPDATE log SET x = (SELECT p FROM t) WHERE x = 9.5 RETURNING quote(x)", "100.0");
-    GIVES("INSERT INTO log VALUES ('123456789012345678.91'::DECIMAL(30, 2)) RETURNING x",
-          "123456789012345678.91");
+    BALKS("INSERT INTO log VALUES ('123456789012345678.91'::DECIMAL(30, 2))", "as text");
 }
 END_TEST
 
@@ -310,51 +309,87 @@ START_TEST(the_bucket_of_an_untyped_time_compares_as_a_time)
 }
 END_TEST
 
-struct expected_warning {
-    const char *part;
-    unsigned count;
-};
-
-static void match_warning(void *context, const char *message)
+START_TEST(a_column_without_a_type_refuses_values_that_lose_their_order)
 {
-    struct expected_warning *expected = context;
-
-    ck_assert_msg(expected->part && strstr(message, expected->part), "%s", message);
-    expected->count++;
-}
-
-/* The statement gives one warning that contains `part`, or none if that is NULL. */
-static void warns(const char *statement, const char *part)
-{
-    struct expected_warning expected = {part, 0};
-
-    sdb_sql_on_warning(sql, match_warning, &expected);
-    OK(sdb_sql_exec(sql, statement, NULL, NULL));
-    sdb_sql_on_warning(sql, NULL, NULL);
-    ck_assert_msg(expected.count == (part != NULL), "%s: %u", statement, expected.count);
-}
-
-START_TEST(values_that_a_column_cannot_convert_give_warnings)
-{
-    bool has_geo;
-
     DO("CREATE TABLE s(i INTERVAL, d DECIMAL(30, 2)) STRICT; CREATE TABLE u(x);"
-       "INSERT INTO s VALUES ('2 days', '1234567890123456789'), ('10 days', '9.5')");
-    warns("INSERT INTO u SELECT d FROM s", NULL);
-    GIVES("SELECT x, typeof(x) FROM u ORDER BY x", "9.5|real;1234567890123456789|integer");
-    DO("UPDATE s SET d = '1234567890123456789.25'");
-    warns("INSERT INTO u SELECT d FROM s", "u.x has no type, so a DECIMAL");
-    warns("INSERT INTO u SELECT i FROM s", "u.x has no type, so an INTERVAL");
-    warns("INSERT INTO u SELECT i FROM s WHERE i IS NULL", NULL);
-    GIVES("SELECT x FROM u WHERE rowid > 3", "1234567890123456789.25;2 days;10 days");
-    warns("INSERT INTO u VALUES ('1 day'::INTERVAL)", "u.x has no type, so an INTERVAL");
+       "INSERT INTO s VALUES ('2 days', '1234567890123456789'), ('10 days', '9.5');"
+       "INSERT INTO u SELECT d FROM s; UPDATE s SET d = '1234567890123456789.25'");
+    BALKS("INSERT INTO u SELECT d FROM s", "u.x: a DECIMAL of more than 15 digits");
+    BALKS("INSERT OR IGNORE INTO u SELECT i FROM s", "u.x: an INTERVAL would compare as text");
+    BALKS("UPDATE u SET x = '1 day'::INTERVAL", "u.x: an INTERVAL");
+    DO("INSERT INTO u SELECT i FROM s WHERE i IS NULL; INSERT INTO u SELECT min(i)::TEXT FROM s");
+    GIVES("SELECT x, typeof(x) FROM u ORDER BY x",
+          "9.5|real;1234567890123456789|integer;2 days|text");
+    DO("PRAGMA dialect = standard; CREATE TABLE g(a DATE, b TIMESTAMP, c AS (b - a));"
+       "CREATE TABLE d(n INT, x DEFAULT (INTERVAL '1 day')); INSERT INTO d VALUES (1, 2)");
+    BALKS("INSERT INTO g VALUES ('2024-01-01', '2024-01-11')", "g.c: an INTERVAL");
+    BALKS("INSERT INTO d(n) VALUES (1)", "d.x: an INTERVAL");
+    GIVES("CREATE TABLE copy AS SELECT i FROM s; SELECT max(i) FROM copy", "10 days");
+}
+END_TEST
 
-    has_geo = sdb_sql_exec(sql, "SELECT st_point(1, 2)", NULL, NULL) == SDB_OK;
-    DO("PRAGMA dialect = standard; CREATE TABLE g(a geometry(Point), b geography)");
-    warns("INSERT INTO g VALUES ('POINT(1 200)', 'POINT(1 2)'), (NULL, NULL)", NULL);
-    warns("INSERT INTO g(a) VALUES ('junk'), ('LINESTRING(0 0, 1 1)')", has_geo ? "g.a" : NULL);
-    warns("UPDATE g SET b = a WHERE rowid = 1", has_geo ? "g.b" : NULL);
-    GIVES("SELECT count(a), max(b) FROM g", "3|POINT(1 200)");
+START_TEST(a_spatial_column_refuses_other_values)
+{
+    if (sdb_sql_exec(sql, "SELECT st_point(1, 2)", NULL, NULL) != SDB_OK) return;
+    DO("CREATE TABLE plain(b geography); PRAGMA dialect = standard;"
+       "CREATE TABLE g(a geometry(Point), b geography, c geography DEFAULT 'POINT(0 0)');"
+       "INSERT INTO g(a, b) VALUES ('POINT(1 200)', 'POINT(1 2)'), (NULL, NULL)");
+    BALKS("INSERT INTO g(a) VALUES ('junk')", "g.a");
+    BALKS("INSERT INTO g(a) VALUES ('LINESTRING(0 0, 1 1)')", "g.a");
+    BALKS("UPDATE g SET b = a", "latitude");
+    BALKS("INSERT INTO plain SELECT a FROM g", "plain.b");
+    BALKS("ALTER TABLE g ADD d geography DEFAULT 'unknown'", "g.d");
+    GIVES("SELECT count(*), max(b) FROM g", "2|POINT(1 2)");
+    GIVES("PRAGMA ignore_check_constraints = ON; UPDATE g SET b = 'old';"
+          "PRAGMA ignore_check_constraints = OFF; UPDATE g SET a = NULL; SELECT max(b) FROM g",
+          "old");
+}
+END_TEST
+
+START_TEST(a_serial_column_that_numbers_nothing_refuses_null)
+{
+    static const char *const definitions[] = {
+        "CREATE TABLE t(id SERIAL PRIMARY KEY, v)", "CREATE TABLE t(id bigserial, v)",
+        "CREATE TABLE t(id SMALLSERIAL, v) ENGINE = COLUMN",
+        "CREATE TEMP TABLE t(v); ALTER TABLE t ADD id serial4"};
+
+    DO(definitions[_i]);
+    BALKS("INSERT INTO t(v) VALUES (1)", "t.id: the value is NULL");
+    BALKS("INSERT OR IGNORE INTO t(id, v) SELECT NULL, 1", "INTEGER PRIMARY KEY");
+    DO("INSERT INTO t(id, v) VALUES (7, 1)");
+    BALKS("UPDATE t SET id = NULL", "t.id");
+    BALKS("ALTER TABLE t ADD other SERIAL", "t.other");
+    /* A row of an earlier release stays usable. */
+    DO("PRAGMA ignore_check_constraints = ON; INSERT INTO t(v) VALUES (2);"
+       "PRAGMA ignore_check_constraints = OFF; UPDATE t SET v = v + 1;"
+       "ALTER TABLE t ADD n SERIAL DEFAULT 5");
+    if (_i != 2) DO("ALTER TABLE t ADD g AS (v + 1)");
+    GIVES("SELECT id, v, n FROM t ORDER BY v; PRAGMA integrity_check", "7|2|5;NULL|3|5;ok");
+}
+END_TEST
+
+START_TEST(quoted_numbers_are_ordered_as_numbers)
+{
+    DO("PRAGMA dialect = standard; CREATE TABLE t(id INT, box STRUCT(n ANY, m ANY), l ANY[]);"
+       "INSERT INTO t VALUES (1, '{\"n\":9,\"m\":\"9\"}', '[9,\"x\"]'),"
+       "(2, '{\"n\":\"7\",\"m\":8}', '[9,\"7\"]'), (3, '{\"n\":100,\"m\":\"20\"}', '[]')");
+    GIVES("SELECT min(box.n), max(box.n), median(box.n), arg_max(id, box.n), first(id, box.n), "
+          "string_agg(id::TEXT, '' ORDER BY box.n) FROM t", "7|100|9.0|3|2|213");
+    GIVES("SELECT id FROM t ORDER BY box.n DESC", "3;1;2");
+    GIVES("SELECT n, typeof(n) = 'VARCHAR' FROM (SELECT DISTINCT box.n FROM t) ORDER BY 1 LIMIT 1",
+          "7|1");
+    GIVES("SELECT rank() OVER w, max(box.n) OVER w FROM t WINDOW w AS (ORDER BY box.n) ORDER BY id",
+          "2|9;1|7;3|100");
+    GIVES("SELECT greatest(box.n, 8), box.n < box.m, box.n = box.m, box.n IN (7, 'x', '100') "
+          "FROM t ORDER BY id", "9|0|1|0;8|1|0|1;100|0|0|1");
+    GIVES("CREATE MATERIALIZED VIEW v AS SELECT max(box.n) FROM t; DELETE FROM t WHERE id = 3;"
+          "FROM v", "9");
+    BALKS("SELECT box.n FROM t UNION ALL SELECT 1 ORDER BY 1", "the quoted number \"7\"");
+    BALKS("SELECT id FROM t ORDER BY box", "the quoted number");
+    BALKS("SELECT list_max(l) FROM t", "the quoted number \"7\"");
+    BALKS("SELECT list_aggregate(l, 'min') FROM t", "the quoted number");
+    GIVES("SELECT list_min(l) FROM t WHERE id = 1; SELECT list_max(l::DOUBLE[]) FROM t "
+          "WHERE id = 2", "9;9.0");
 }
 END_TEST
 
@@ -380,9 +415,9 @@ START_TEST(dates_and_numbers_of_documents_compare_by_value)
           "{\"$date\":{\"$numberLong\":\"-312854400000\"}}|{\"$date\":\"2026-01-05T10:00:00Z\"}|"
           "{\"$numberDecimal\":\"1.5\"}|{\"$numberLong\":\"7\"}");
     if (!_i) GIVES("SELECT id, max(n) FROM v", "3|9");
-    warns("SELECT at FROM v UNION ALL SELECT at FROM v ORDER BY 1", "Extended JSON");
-    warns("SELECT max(at) OVER () FROM v", "Extended JSON");
-    warns("SELECT n FROM v WHERE id = 3 UNION SELECT 1 ORDER BY 1", NULL);
+    BALKS("SELECT at FROM v UNION ALL SELECT at FROM v ORDER BY 1", "Extended JSON");
+    BALKS("SELECT max(at) OVER () FROM v", "Extended JSON");
+    GIVES("SELECT n FROM v WHERE id = 3 UNION SELECT 1 ORDER BY 1", "1;9");
     GIVES("CREATE TABLE plain AS SELECT doc FROM c; "
           "SELECT count(*) FROM plain WHERE doc ->> 'at' > '2026'", "3");
 }
@@ -614,7 +649,10 @@ int main(void)
     tcase_set_timeout(cases, 60);
     tcase_add_checked_fixture(cases, open_memory, close_memory);
     tcase_add_loop_test(cases, expressions_keep_their_types, 0, 3);
-    tcase_add_test(cases, values_that_a_column_cannot_convert_give_warnings);
+    tcase_add_test(cases, a_column_without_a_type_refuses_values_that_lose_their_order);
+    tcase_add_test(cases, a_spatial_column_refuses_other_values);
+    tcase_add_loop_test(cases, a_serial_column_that_numbers_nothing_refuses_null, 0, 4);
+    tcase_add_test(cases, quoted_numbers_are_ordered_as_numbers);
     tcase_add_test(cases, typed_conditions_use_indexes);
     tcase_add_test(cases, plain_tables_keep_the_meaning_of_sqlite);
     tcase_add_test(cases, series_and_unchecked_columns_compute_or_refuse);
