@@ -78,7 +78,9 @@ enum {
 typedef struct sdb_series_options {
     size_t size;          /* sizeof(sdb_series_options) */
     unsigned flags;
-    int64_t precision_ns; /* the unit of the timestamps: 1000000000 for seconds; default 1 */
+    /* The unit of the timestamps: 1000000000 for seconds. 0 means nanoseconds, but refuses a
+     * timestamp from 31536000 to 1e16, which probably has another unit. */
+    int64_t precision_ns;
     int64_t now_ns;       /* the time of lines that have none; default: the system's clock */
     const char *table;    /* takes all lines; default: the table named like each measurement */
 } sdb_series_options;

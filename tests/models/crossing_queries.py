@@ -30,7 +30,8 @@ QUERIES = [
     Step("series: one bucket", "SELECT count(*) FROM @ "
          "WHERE time_bucket('1d', time) = '2024-05-01'", "7"),
     Step("series: counters", "SELECT site, increase(hits, time), rate(hits, time) * 3600, "
-         "first(price, time), last(price, time) FROM @ GROUP BY site ORDER BY site",
+         "first(price, time), last(price, time) "
+         "FROM (SELECT DISTINCT site, time, hits, price FROM @) GROUP BY site ORDER BY site",
          "north|50|16.666667|9.5|100;south|90|90|0.75|3.5"),
     Step("series: last by price", "SELECT last(id, price), max(epoch_ns(time)) % 1000000007 FROM @",
          f"3|{1714536600 * 10**9 % 1000000007}"),
@@ -76,7 +77,8 @@ QUERIES = [
          "INSERT INTO $_words(rowid, body) SELECT id, body FROM @; SELECT id FROM @ "
          "WHERE id IN (SELECT rowid FROM $_words('cafe OR milk')) ORDER BY id", "2;6"),
     Step("view: on demand", "CREATE MATERIALIZED VIEW $_kept REFRESH ON DEMAND AS SELECT site, "
-         "sum(price) AS total, increase(hits, time) FROM @ GROUP BY site; "
+         "sum(price) AS total, increase(hits, time) "
+         "FROM (SELECT DISTINCT site, time, hits, price FROM @) GROUP BY site; "
          "SELECT * FROM $_kept WHERE total > 25", "north|119.75|50"),
     # The queries of the console's series panel and of its grid.
     Step("console: time range", "SELECT unixepoch(min(time)), unixepoch(max(time)) FROM @",

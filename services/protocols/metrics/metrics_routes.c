@@ -101,6 +101,7 @@ static sdb_status read_precision(struct api_job *job, int64_t *out_unit_ns)
     sdb_slice name = {NULL, 0};
 
     TRY(sdb__api_query_bytes(job->request, "precision", &job->arena, &name));
+    if (!job->request->route->reply.type) *out_unit_ns = 1; /* the default of InfluxDB's routes */
     if (!name.data) return SDB_OK;
     return sdb__influx_time_unit("precision", !name.size && is_version_1(job) ? "ns" : name.data,
                                  is_version_1(job), out_unit_ns);

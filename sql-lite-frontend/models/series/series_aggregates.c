@@ -9,12 +9,11 @@
  * and the results are added.
  */
 #include <math.h>
-#include <sdb/hook.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/models/series/series_counter_watch.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -143,37 +142,14 @@ static SERIES_STEP(keyed_counter_step)
     return add_sample(call, state, args[2]->i, args, 3, count);
 }
 
-/* `columns` has a name and a value for each. */
-static sdb_status watch_columns(const struct call *call, struct counter_state *s,
-                                const struct value *const *columns, size_t count)
-{
-    const bool is_first = !s->watched;
-    char message[200];
-
-    if (is_first) s->watched = sdb__arena_alloc(call->arena, count * sizeof *s->watched);
-    if (!s->watched) return SDB_NOMEM;
-    for (size_t i = 0; i < count && !s->has_warned; i++) {
-        const struct value *name = columns[2 * i], *v = columns[2 * i + 1];
-        const uint64_t hash = v->type == VALUE_TEXT ? sdb__digest(v->data, v->size, 1) : 0;
-
-        if (is_first) s->watched[i] = hash;
-        if (s->watched[i] == hash) continue;
-        (void)snprintf(message, sizeof message, "rate() and increase() may mix several counters, "
-                       "because column %.*s varies within a group; if it tells them apart, group "
-                       "by it", (int)(name->size < 60 ? name->size : 60), (const char *)name->data);
-        sdb_sql_warn(call->run->sql, message);
-        s->has_warned = true;
-    }
-    return SDB_OK;
-}
-
 static SERIES_STEP(watched_counter_step)
 {
     const unsigned columns = (unsigned)args[2]->i, window = 3 + 2 * columns;
+    struct counter_state *s = state;
 
     assert(columns && window <= count);
     if (args[0]->type != VALUE_NULL && args[1]->type != VALUE_NULL)
-        TRY(watch_columns(call, state, args + 3, columns));
+        TRY(sdb__counter_watch_add(call, &s->watch, args + 3, columns));
     return add_sample(call, state, 0, args, window, count);
 }
 
@@ -226,6 +202,7 @@ static sdb_status finish_counter(const struct call *call, struct counter_state *
                                  struct value *out)
 {
     *out = value_null();
+    if (s->watch) TRY(sdb__counter_watch_check(call, s->watch));
     if (s->is_unsorted) qsort(s->runs, s->count, sizeof *s->runs, by_series_and_time);
     s->is_unsorted = false;
     for (size_t at = 0; at < s->count;) {
@@ -253,9 +230,8 @@ SERIES_FINISH(sdb__series_rate_finish) { return finish_counter(call, state, true
 const struct function sdb__series_keyed_rate = KEYED("rate", sdb__series_rate_finish);
 const struct function sdb__series_keyed_increase = KEYED("increase", sdb__series_increase_finish);
 
-/* Not PURE, because only the statement's own thread may warn. */
 #define WATCHED(word, finish)                                                                      \
-    {.name = (word), 5, ARGS_MOST, PURE_IN_RUN, NULL, watched_counter_step, finish,                \
+    {.name = (word), 5, ARGS_MOST, PURE, NULL, watched_counter_step, finish,                       \
      sizeof(struct counter_state)}
 
 const struct function sdb__series_watched_rate = WATCHED("rate", sdb__series_rate_finish);

@@ -11,12 +11,12 @@
  *
  * The hash has 64 bits, so a group of a million series has a collision once in 30 million queries.
  *
- * Other sources have no tags. The call gets their text columns, and warns if one of them varies.
+ * Other sources declare no tags. The call gets each column that could be one, and fails if that
+ * divides its samples (series_counter_watch.h).
  */
-#include <sdb/hook.h>
-
 #include "engine/base/bytes.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/models/series/series_counter_watch.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
 #include "sql-lite-frontend/models/series/series_plan.h"
 #include "sql-lite-frontend/plan/plan_from.h"
@@ -202,8 +202,8 @@ static void find_subquery_tags(struct tag_search *s, struct source *source, int 
     else use_result_tags(s, source, series);
 }
 
-/* The other readers of a CTE expect its columns, so this one gets a copy. */
-static void copy_cte(struct tag_search *s, struct source *source)
+/* The other readers of a CTE expect its columns, so this one gets a copy. False: it cannot. */
+static bool copy_cte(struct tag_search *s, struct source *source)
 {
     struct with *with = source->with, own = *with;
 
@@ -211,9 +211,9 @@ static void copy_cte(struct tag_search *s, struct source *source)
     source->with = &own;
     if (sdb__expr_is_steady(&(struct expr){.kind = EXPR_EXISTS, .select = with->select}, true))
         sdb__plan_unfold(s->planner, source);
-    if (!source->with) return;
+    if (!source->with) return true;
     source->with = with;
-    s->lacks_tag = true;
+    return false;
 }
 
 static bool find_tags(void *context, struct expr *x)
@@ -224,7 +224,7 @@ static bool find_tags(void *context, struct expr *x)
     if (!source) return true;
     if (source->with && !source->with->recursive &&
         may_read_series(s->planner, source->with->select))
-        copy_cte(s, source);
+        s->lacks_tag |= !copy_cte(s, source);
     if (source->with || s->planner->p->status != SDB_OK) return s->planner->p->status == SDB_OK;
     if (source->select) find_subquery_tags(s, source, x->column);
     else find_table_tags(s, source);
@@ -264,13 +264,27 @@ static void add_key(const struct tag_search *s, struct expr *call)
                 &sdb__series_keyed_rate, &sdb__series_keyed_increase);
 }
 
-static bool may_hold_label(const struct fact *fact)
+static bool identifies_row(const struct table *table, int column)
 {
-    if (fact->hidden || !fact->name || strict_is_own(fact->strict) || fact->strict.hint)
-        return false;
-    return fact->affinity == AFFINITY_TEXT ||
-           (fact->affinity <= AFFINITY_BLOB &&
-            (!fact->type || !*fact->type || fact->strict.type == STRICT_ANY));
+    bool is_unique = column == table->rowid ||
+                     (table->key_count == 1 && table->key[0].column == column);
+
+    for (const struct index *i = table->indexes; i; i = i->next)
+        is_unique |= i->unique && i->state == INDEX_READY && !i->where && i->count == 1 &&
+                     i->parts[0].column == column;
+    return is_unique;
+}
+
+/* A time does not name a counter, and neither does the key of the table that has the samples. */
+static bool may_be_tag(const struct source *source, unsigned column)
+{
+    const struct fact *fact = &source->columns[column];
+    struct strict type = fact->strict;
+
+    if (fact->hidden || !fact->name || type.hint) return false;
+    if (!type.type && fact->type && !sdb__strict_find_alias(fact->type, &type)) type = fact->strict;
+    return !strict_is_temporal(type) &&
+           !(source->table && !source->select && identifies_row(source->table, (int)column));
 }
 
 static bool is_other_column(void *context, struct expr *x)
@@ -280,69 +294,124 @@ static bool is_other_column(void *context, struct expr *x)
     return x->kind != EXPR_COLUMN || x->source != column->source || x->column != column->column;
 }
 
-static bool find_text_columns(void *context, struct expr *x);
+static bool find_possible_tags(void *context, struct expr *x);
 
-/* Appends the text columns that a subquery leaves out, if that cannot change its rows. */
-static void expose_text_columns(struct planner *planner, struct source *source, int column)
+static bool is_in_results(const struct select *arm, struct expr *column)
 {
-    struct parse *p = planner->p;
-    struct select *arm = source->select;
-    struct tag_search inner = {.planner = planner, .core = arm};
+    const struct item *i = arm->result.first;
 
-    if (arm->before || arm->distinct || has_groups(arm) || !arm->from.first) return;
-    sdb__plan_flatten(planner, arm);
-    if (p->status != SDB_OK) return;
-    (void)sdb__expr_walk(result_at(arm, column), find_text_columns, &inner);
-    for (const struct item *tag = inner.tags.first; tag && p->status == SDB_OK; tag = tag->next) {
-        const struct item *i = arm->result.first;
-        struct fact *facts, *own;
-
-        while (i && sdb__expr_walk(i->expr, is_other_column, tag->expr)) i = i->next;
-        if (i) continue;
-        assert(arm->column_count == source->column_count);
-        facts = with_key_fact(p, source->columns, source->column_count);
-        own = with_key_fact(p, arm->columns, arm->column_count);
-        arm->result = sdb__parse_add(p, arm->result, tag->expr, (struct token){0});
-        if (p->status != SDB_OK) return;
-        arm->result.last->name = facts[source->column_count++].name = tag->expr->name;
-        arm->columns = own;
-        arm->column_count++;
-        source->columns = facts;
-    }
+    while (i && sdb__expr_walk(i->expr, is_other_column, column)) i = i->next;
+    return i != NULL;
 }
 
-static bool find_text_columns(void *context, struct expr *x)
+/* `arms` is as for append_key(). An arm that has no tag of that name returns NULL for it. */
+static void append_possible_tag(struct parse *p, struct source *source,
+                                const struct tag_search *arms, const struct expr *tag)
+{
+    struct fact *facts = with_key_fact(p, source->columns, source->column_count);
+
+    for (struct select *arm = source->select; arm; arm = arm->before, arms++) {
+        struct fact *own = with_key_fact(p, arm->columns, arm->column_count);
+        const struct item *i = arms->tags.first;
+
+        assert(arm->column_count == source->column_count);
+        while (i && sdb__name_compare(i->expr->name, tag->name) != 0) i = i->next;
+        arm->result = sdb__parse_add(p, arm->result,
+                                     i ? i->expr : sdb__expr_constant(p, value_null()),
+                                     (struct token){0});
+        if (p->status != SDB_OK) return;
+        arm->result.last->name = tag->name;
+        arm->columns = own;
+        arm->column_count++;
+    }
+    facts[source->column_count].name = tag->name;
+    facts[source->column_count++].strict = tag->strict;
+    source->columns = facts;
+}
+
+/* Appends the possible tags that a subquery leaves out, if that cannot change its rows. */
+static void expose_possible_tags(struct planner *planner, struct source *source, int column)
+{
+    struct parse *p = planner->p;
+    struct tag_search *arms;
+    unsigned count = 0;
+
+    for (const struct select *arm = source->select; arm; arm = arm->before, count++)
+        if (arm->distinct || has_groups(arm) || arm->values ||
+            (arm->before && arm->compound != COMPOUND_UNION_ALL))
+            return;
+    arms = sdb__parse_array(p, count, sizeof *arms);
+    count = 0;
+    for (struct select *arm = source->select; arm && p->status == SDB_OK; arm = arm->before) {
+        arms[count] = (struct tag_search){.planner = planner, .core = arm};
+        if (arm->from.first) sdb__plan_flatten(planner, arm);
+        if (arm->from.first && p->status == SDB_OK)
+            (void)sdb__expr_walk(result_at(arm, column), find_possible_tags, &arms[count]);
+        count++;
+    }
+    for (unsigned k = 0; k < count; k++)
+        for (const struct item *i = arms[k].tags.first; i && p->status == SDB_OK; i = i->next)
+            if (!is_in_results(arms[k].core, i->expr))
+                append_possible_tag(p, source, arms, i->expr);
+}
+
+static bool find_possible_tags(void *context, struct expr *x)
 {
     struct tag_search *s = context;
     struct source *source = sdb__series_source_of(s->core, x);
 
+    if (source && source->with && !source->with->recursive) (void)copy_cte(s, source);
     if (source && source->select && !source->with)
-        expose_text_columns(s->planner, source, x->column);
+        expose_possible_tags(s->planner, source, x->column);
     for (unsigned i = 0; source && i < source->column_count; i++)
-        if (may_hold_label(&source->columns[i])) add_tag(s, source, i);
+        if (may_be_tag(source, i)) add_tag(s, source, i);
     return s->planner->p->status == SDB_OK;
 }
 
-static void watch_text_columns(struct tag_search *s, struct expr *call)
+static bool is_counter_call(const struct expr *x)
+{
+    return x->kind == EXPR_CALL && x->function &&
+           (x->function->finish == sdb__series_rate_finish ||
+            x->function->finish == sdb__series_increase_finish);
+}
+
+static bool measures_other_column(void *column, struct expr *x)
+{
+    return (!is_counter_call(x) && !sdb__expr_calls(x, " sum total avg ")) ||
+           !sdb__expr_same(x->list.first->expr, column);
+}
+
+/* Whether the query itself takes a column for a quantity, or the call computes with it. */
+static bool is_measured(const struct select *core, const struct expr *call, struct expr *column)
+{
+    for (const struct item *i = core->result.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, measures_other_column, column)) return true;
+    return !sdb__expr_walk(call->list.first->expr, is_other_column, column) ||
+           !sdb__expr_walk(call->list.first->next->expr, is_other_column, column);
+}
+
+static void watch_possible_tags(struct tag_search *s, struct expr *call)
 {
     struct parse *p = s->planner->p;
     const enum key_tags which = tags_for_call(s->core, call);
     struct expr *count = sdb__expr_constant(p, value_int(0));
     struct items added = sdb__parse_add(p, (struct items){0}, count, (struct token){0});
 
-    (void)sdb__expr_walk(call->list.first->expr, find_text_columns, s);
+    (void)sdb__expr_walk(call->list.first->expr, find_possible_tags, s);
     for (const struct item *i = s->tags.first; i && p->status == SDB_OK; i = i->next) {
         const struct value name = value_text(i->expr->name, strlen(i->expr->name));
+        struct expr *value = i->expr;
 
-        if (count->value.i == WATCHED_COLUMNS_MAX ||
-            (which != TAGS_ALL &&
-             items_have(&s->core->group, i->expr) != (which == TAGS_GROUPED)) ||
-            !sdb__expr_walk(call->list.first->expr, is_other_column, i->expr) ||
-            !sdb__expr_walk(call->list.first->next->expr, is_other_column, i->expr))
+        if ((which != TAGS_ALL && items_have(&s->core->group, value) != (which == TAGS_GROUPED)) ||
+            is_measured(s->core, call, value))
             continue;
+        if (value->strict.type == STRICT_DECIMAL)
+            value = sdb__expr_plain_cast(p, value, AFFINITY_NUMERIC);
         added = sdb__parse_add(p, added, sdb__expr_constant(p, name), (struct token){0});
-        added = sdb__parse_add(p, added, i->expr, (struct token){0});
-        count->value.i++;
+        added = sdb__parse_add(p, added, value, (struct token){0});
+        if (++count->value.i > WATCHED_COLUMNS_MAX)
+            sdb__parse_fail(p, SDB_LIMIT, call->at, "%s() checks at most %d other columns for "
+                            "tags; " COUNTER_SUBQUERY_ADVICE, call->name, WATCHED_COLUMNS_MAX);
     }
     if (added.count > 1)
         extend_call(p, call, added, &sdb__series_watched_rate, &sdb__series_watched_increase);
@@ -356,10 +425,10 @@ static bool key_counter(void *context, struct expr *x)
         return true;
     (void)sdb__expr_walk(x->list.first->expr, find_tags, &s);
     if (s.has_series) add_key(&s, x);
-    else if (s.planner->p->status == SDB_OK) watch_text_columns(&s, x);
+    else if (s.planner->p->status == SDB_OK) watch_possible_tags(&s, x);
     if (s.lacks_tag)
-        sdb_sql_warn(s.planner->run->sql, "rate() and increase() may mix several series, because a "
-                     "subquery hides a tag; select the tags, and group by them");
+        sdb__parse_fail(s.planner->p, SDB_INVALID, x->at, "%s() would mix several series, because "
+                        "a subquery hides a tag; select all tags in it", x->name);
     return s.planner->p->status == SDB_OK;
 }
 

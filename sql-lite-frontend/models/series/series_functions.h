@@ -34,8 +34,7 @@ struct counter_state {
     size_t count, capacity;
     bool is_unsorted, has_window;
     int64_t window_start, window_end;
-    uint64_t *watched; /* a hash of each watched column in the first sample; may be NULL */
-    bool has_warned;
+    struct counter_watch *watch; /* may be NULL */
 };
 
 SERIES_STEP(sdb__series_first_step);
@@ -46,11 +45,7 @@ SERIES_FINISH(sdb__series_increase_finish);
 SERIES_FINISH(sdb__series_rate_finish);
 /* These take the key of the series after the time (series_counter_keys.c). */
 extern const struct function sdb__series_keyed_rate, sdb__series_keyed_increase;
-/*
- * These warn if a column varies among the samples. After the time they take the number of such
- * columns, and then the name and the value of each.
- */
-enum { WATCHED_COLUMNS_MAX = 32 };
+/* These fail if the samples may be of several counters (series_counter_watch.h). */
 extern const struct function sdb__series_watched_rate, sdb__series_watched_increase;
 
 /* An aggregate that combines the summaries of a scan in place of a function of the rows. */

@@ -5,9 +5,9 @@
  * The range comes from the call, or else from the comparisons that limit its time: in WHERE, in ON,
  * and in a view or subquery that only filters rows. They are read before the planner chooses an
  * engine, so the range depends on neither the kind of table nor the plan.
+ *
+ * A query is refused if another condition limits its time, unless the range has both ends anyway.
  */
-#include <sdb/hook.h>
-
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
 #include "sql-lite-frontend/models/series/series_plan.h"
@@ -15,12 +15,21 @@
 #include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/types/typed_ops.h"
 
+enum { SUBQUERY_VISITS_MAX = 256 }; /* a search that needs more assumes a hidden limit */
+
+struct range_findings {
+    bool has_other_limit; /* a condition limits the time, but gives no bound */
+    unsigned subqueries;
+};
+
 struct range_search {
     struct parse *p;
     struct gapfill *gapfill;
     const struct select *core;
     const struct expr *time; /* as `core` names it */
-    bool *has_other_limit;   /* a comparison limits the time, but gives no bound */
+    struct range_findings *found;
+    bool is_indirect;        /* a bound of `time` is not one of the buckets */
+    bool is_joined;          /* `time` is a column that a join equates with the time */
 };
 
 static bool is_gapfill(const struct expr *x)
@@ -132,6 +141,14 @@ static bool is_no_column_of(void *time, struct expr *x)
     return x->kind != EXPR_COLUMN || sdb__expr_walk(time, is_other_column, x);
 }
 
+static void note_other_limit(const struct range_search *s, const struct expr *x)
+{
+    s->found->has_other_limit |=
+        !sdb__expr_walk_deep((struct expr *)x, is_no_column_of, (void *)s->time);
+}
+
+static void read_bounds(const struct range_search *s);
+
 static void read_comparison(const struct range_search *s, struct expr *time, enum expr_op op,
                             struct expr *bound)
 {
@@ -139,9 +156,27 @@ static void read_comparison(const struct range_search *s, struct expr *time, enu
     const bool is_fixed = sdb__expr_is_steady(bound, true) &&
                           sdb__expr_walk_deep(bound, is_same_for_all_rows, (void *)s->core);
 
-    if (op == OP_EQ && (is_time || !is_fixed)) return; /* one instant, or a join key */
-    if (is_time && is_fixed) add_bound(s, bound, op);
-    else *s->has_other_limit |= !sdb__expr_walk(time, is_no_column_of, (void *)s->time);
+    if (op == OP_EQ && is_time) { /* one instant, or a join key */
+        struct range_search joined = *s;
+
+        joined.time = unconverted_time(bound);
+        joined.is_joined = true;
+        if (!is_fixed && !s->is_joined && joined.time->kind == EXPR_COLUMN) read_bounds(&joined);
+    } else if (is_time && is_fixed && !s->is_indirect) {
+        add_bound(s, bound, op);
+    } else {
+        note_other_limit(s, time);
+    }
+}
+
+/* Whether it only selects or excludes single instants, as IN and IS NOT NULL do. */
+static bool tests_instants(const struct range_search *s, const struct expr *x)
+{
+    if (is_op(x, OP_NOT)) x = x->left;
+    if (x->kind != EXPR_IN && (x->kind != EXPR_BINARY || x->op < OP_EQ || x->op > OP_IS_NOT ||
+                               sdb__comparison_orders(x)))
+        return false;
+    return sdb__expr_same(unconverted_time(x->left), s->time);
 }
 
 static void read_condition(const struct range_search *s, const struct expr *x)
@@ -149,13 +184,15 @@ static void read_condition(const struct range_search *s, const struct expr *x)
     static const uint8_t mirrored[] = {
         [OP_EQ] = OP_EQ, [OP_LT] = OP_GT, [OP_LE] = OP_GE, [OP_GT] = OP_LT, [OP_GE] = OP_LE};
 
-    if (!x || x->kind != EXPR_BINARY) return;
-    if (x->op == OP_AND) {
+    if (!x) return;
+    if (x->kind == EXPR_BINARY && x->op == OP_AND) {
         read_condition(s, x->left);
         read_condition(s, x->right);
-    } else if (x->op == OP_EQ || (x->op >= OP_LT && x->op <= OP_GE)) {
+    } else if (x->kind == EXPR_BINARY && (x->op == OP_EQ || (x->op >= OP_LT && x->op <= OP_GE))) {
         read_comparison(s, x->left, (enum expr_op)x->op, x->right);
         read_comparison(s, x->right, (enum expr_op)mirrored[x->op], x->left);
+    } else if (!tests_instants(s, x)) {
+        note_other_limit(s, x);
     }
 }
 
@@ -167,17 +204,32 @@ static bool on_filters_time(const struct range_search *s, const struct source *j
     return !(joined->join & (is_on_right ? JOIN_RIGHT : JOIN_LEFT));
 }
 
+/* Searches the subquery that a column of the time comes from. */
+static bool read_subquery(void *context, struct expr *column)
+{
+    const struct range_search *s = context;
+    const struct select *inner = independent_query(sdb__series_source_of(s->core, column));
+    struct range_search search = *s;
+
+    if (!inner) return true;
+    search.is_indirect |= column != s->time || inner->before || inner->limit ||
+                          !select_keeps_rows(inner);
+    for (search.core = inner; search.core; search.core = search.core->before) {
+        if (!search.core->from.first) continue;
+        search.time = unconverted_time(result_at(search.core, column->column));
+        if (is_gapfill(search.time)) continue; /* it has all buckets of its own range */
+        if (++s->found->subqueries > SUBQUERY_VISITS_MAX) s->found->has_other_limit = true;
+        else read_bounds(&search);
+    }
+    return true;
+}
+
 static void read_bounds(const struct range_search *s)
 {
-    const struct select *inner = independent_query(sdb__series_source_of(s->core, s->time));
-
     read_condition(s, s->core->where);
     for (const struct source *joined = s->core->from.first; joined; joined = joined->next)
         if (on_filters_time(s, joined)) read_condition(s, joined->on);
-    if (inner && inner->from.first && select_keeps_rows(inner) && !inner->before && !inner->limit)
-        read_bounds(&(struct range_search){s->p, s->gapfill, inner,
-                                           unconverted_time(result_at(inner, s->time->column)),
-                                           s->has_other_limit});
+    (void)sdb__expr_walk((struct expr *)s->time, read_subquery, (void *)s);
 }
 
 /* ---- the call ----------------------------------------------------------------------------- */
@@ -208,12 +260,25 @@ static bool has_both_ends(const struct gapfill *g)
     return has_start && has_end;
 }
 
-static void warn_of_enclosed_call(const struct planner *planner, const struct select *core)
+static bool is_other_than_gapfill(void *out_call, struct expr *x)
 {
+    if (is_gapfill(x)) *(const struct expr **)out_call = x;
+    return !is_gapfill(x);
+}
+
+/* Refuses a call that is inside a key, or among the results of groups that are not filled. */
+static void refuse_idle_call(struct parse *p, const struct select *core, bool fills_gaps)
+{
+    const struct expr *call = NULL;
+
     for (const struct item *i = core->group.first; i; i = i->next)
-        if (!sdb__expr_walk(i->expr, is_no_gapfill, NULL))
-            sdb_sql_warn(planner->run->sql, "time_bucket_gapfill() fills no gaps inside another "
-                         "expression; group by the call itself");
+        if (!is_gapfill(i->expr)) (void)sdb__expr_walk(i->expr, is_other_than_gapfill, &call);
+    for (const struct item *i = core->result.first; i && core->group.count && !fills_gaps;
+         i = i->next)
+        (void)sdb__expr_walk(i->expr, is_other_than_gapfill, &call);
+    if (call)
+        sdb__parse_fail(p, SDB_INVALID, call->at, "time_bucket_gapfill() fills gaps only as a "
+                        "whole term of GROUP BY; group by the call itself, or use time_bucket()");
 }
 
 struct gapfill *sdb__series_find_gapfill(struct planner *planner, struct select *core)
@@ -223,14 +288,13 @@ struct gapfill *sdb__series_find_gapfill(struct planner *planner, struct select 
     unsigned at = 0, count = 0;
     struct range_search search;
     struct gapfill *g;
-    bool written, has_other_limit = false;
+    struct range_findings found = {0};
+    bool written;
 
     for (const struct item *i = core->group.first; i; i = i->next)
         if (is_gapfill(i->expr) && count++ == 0) call = i->expr;
-    if (!call) {
-        warn_of_enclosed_call(planner, core);
-        return NULL;
-    }
+    refuse_idle_call(p, core, call != NULL);
+    if (!call || p->status != SDB_OK) return NULL;
     g = sdb__parse_array(p, 1, sizeof *g);
     if (!g || !(g->collations = sdb__parse_array(p, core->group.count, 1))) return NULL;
     g->key_count = core->group.count;
@@ -239,7 +303,7 @@ struct gapfill *sdb__series_find_gapfill(struct planner *planner, struct select 
         if (i->expr == call) g->key = at;
     }
     search = (struct range_search){p, g, core, unconverted_time(call->list.first->next->expr),
-                                   &has_other_limit};
+                                   .found = &found};
     if (count != 1 || core->rolled || !read_arguments(&search, call)) {
         sdb__parse_fail(p, SDB_INVALID, call->at, "GROUP BY takes one time_bucket_gapfill(), "
                         "without ROLLUP, and its interval, start and end must be constants");
@@ -247,8 +311,9 @@ struct gapfill *sdb__series_find_gapfill(struct planner *planner, struct select 
     }
     core->where = move_bucket_terms(p, core, core->where);
     if (!g->bounds) read_bounds(&search);
-    if (has_other_limit && !has_both_ends(g))
-        sdb_sql_warn(planner->run->sql, "time_bucket_gapfill() cannot take its range from a "
-                     "condition of this query, and may leave out buckets; pass start and end");
-    return g;
+    if (!found.has_other_limit || has_both_ends(g)) return g;
+    sdb__parse_fail(p, SDB_INVALID, call->at, "time_bucket_gapfill() cannot take its range from a "
+                    "condition of this query; pass start and end, or compare the time itself with "
+                    "both in WHERE");
+    return NULL;
 }

@@ -23,8 +23,9 @@
 enum { BUFFERED_BYTES_MAX = 4 * 1024 * 1024, UNFLUSHED_TABLES_MAX = 4, NOTICES_MAX = 20 };
 enum { OPEN_LINES_BYTES_MAX = 1024 * 1024, OPEN_TABLES_MAX = 64 };
 
-/* A present-day time in seconds, milliseconds or microseconds is below this. */
-#define SUSPECT_NANOSECONDS INT64_C(10000000000000000)
+/* A time from 1971 on, in seconds, milliseconds or microseconds, lies between these. */
+#define SUSPECT_TIME_MIN INT64_C(31536000)
+#define SUSPECT_TIME_MAX INT64_C(10000000000000000)
 
 struct line_writer {
     struct line_import import;
@@ -38,7 +39,7 @@ struct line_writer {
     /* Lines that a string with line feeds continues over, and the number of the first. */
     struct buffer open_lines;
     uint64_t open_number;
-    bool is_own_transaction, has_warned;
+    bool is_own_transaction;
 };
 
 static sdb_status execute(const struct line_writer *w, const char *text)
@@ -141,12 +142,10 @@ static sdb_status time_of_line(struct line_writer *w, int64_t *out_time)
         !time_is_valid(*out_time))
         return FAIL(SDB_INVALID, "the timestamp is outside " TIME_RANGE_TEXT
                                  "; check the precision");
-    if (!options->precision_ns && !w->has_warned && *out_time > 0 &&
-        *out_time < SUSPECT_NANOSECONDS) {
-        w->has_warned = true;
-        warn(w, "timestamps are read as nanoseconds, which puts some in early 1970; set the "
-                "precision if they are in s, ms or us");
-    }
+    if (!options->precision_ns && w->line.has_time && *out_time >= SUSPECT_TIME_MIN &&
+        *out_time < SUSPECT_TIME_MAX)
+        return FAIL(SDB_INVALID, "in nanoseconds, the timestamp %" PRId64 " is in early 1970; set "
+                    "the precision to s, ms, us or ns", *out_time);
     return SDB_OK;
 }
 

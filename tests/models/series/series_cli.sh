@@ -31,7 +31,11 @@ ok "and no database is left" test ! -e new.sdb
 run "$sdb" import new.sdb bad.lp --keep-going --skip-strings --json
 like "$out" '{"rows":2,"values":2,"tables":1,"expired":0,"skipped":1,"skipped_strings":1,*' \
     "bad lines and strings can be skipped"
-like "$err" "*early 1970*" "timestamps that look like seconds get a warning"
+echo 'm v=1 1700000000' >early.lp
+run "$sdb" import early.sdb early.lp
+like "$status:$err" "1:*early 1970*precision*" "timestamps that look like seconds are refused"
+"$sdb" import early.sdb early.lp --precision ns >/dev/null
+is "$("$sdb" early.sdb "SELECT epoch_ns(time) FROM m")" 1700000000 "unless their unit is given"
 run "$sdb" import new.sdb bad.lp --separator ';'
 like "$status:$err" "2:*--separator does not apply*" "options of other formats are refused"
 run "$sdb" import new.sdb in.lp --readonly

@@ -304,6 +304,8 @@ START_TEST(counters_allow_for_resets)
     FAILS("SELECT rate(usage, time) FROM cpu, (VALUES (1), (2))", "a row twice");
     FAILS("SELECT rate('NA', time) FROM plain", "needs a number, got 'NA'");
     FAILS("INSERT INTO plain SELECT time, 'b', usage FROM cpu; SELECT rate(usage, time) FROM plain",
+          "column host varies");
+    FAILS("SELECT rate(usage, time) FROM (SELECT time, usage FROM plain GROUP BY time, host)",
           "more than one series");
 }
 END_TEST
@@ -428,47 +430,82 @@ START_TEST(the_range_of_gaps_does_not_depend_on_the_plan)
 }
 END_TEST
 
-static void count_warning(void *count, const char *message)
-{
-    (void)message;
-    ++*(int *)count;
-}
+#define BY_HOUR " GROUP BY " HOUR
 
-START_TEST(hidden_ranges_and_tags_give_warnings)
+START_TEST(gap_filling_refuses_a_range_that_it_cannot_read)
 {
-    static const struct {
-        const char *query;
-        int warnings;
-    } cases[] = {
-        {"SELECT 1 FROM cpu WHERE date(time) = '2024-01-01' GROUP BY " HOUR, 1},
-        {"SELECT 1 FROM cpu, hosts WHERE time >= since GROUP BY " HOUR, 1},
-        {"SELECT 1 FROM cpu, hosts WHERE time >= since AND time BETWEEN " START " AND " STOP
-         " GROUP BY " HOUR, 0},
-        {"SELECT 1 FROM cpu, hosts WHERE time = since AND time >= " START " GROUP BY " HOUR, 0},
-        {"SELECT 1 FROM cpu GROUP BY strftime('%H', " HOUR ")", 1},
-        {"SELECT rate(usage, time) FROM (SELECT DISTINCT time, usage FROM cpu)", 1},
-        {"SELECT rate(usage, time) FROM (SELECT DISTINCT * FROM cpu)", 0},
-        {"SELECT increase(n, at) FROM plain", 1},
-        {"SELECT increase(n, at, '1h') FROM plain GROUP BY site", 1},
-        {"SELECT rate(n, at) OVER () FROM plain", 1},
-        {"SELECT rate(n, at) FROM (SELECT * FROM plain LIMIT 9)", 1},
-        {"WITH w AS MATERIALIZED (SELECT * FROM plain) SELECT rate(n, at) FROM w", 1},
-        {"SELECT increase(n, at) FROM plain GROUP BY host", 0},
-        {"SELECT increase(n, at) FROM plain WHERE host = 'a'", 0}};
-    int count;
+    static const char *const hidden[] = {
+        "cpu WHERE date(time) = '2024-01-01'", "cpu WHERE date(time) IN ('2024-01-01')",
+        "cpu WHERE time LIKE '2024-01-01%'", "cpu WHERE NOT time >= " STOP,
+        "cpu WHERE time < " STOP " OR host = 'b'", "cpu, hosts WHERE time >= since",
+        "cpu JOIN hosts ON date(time) = since",
+        "(SELECT * FROM cpu WHERE time < " STOP " UNION ALL SELECT * FROM cpu)",
+        "(SELECT time FROM cpu WHERE time < " STOP " GROUP BY time)"};
 
-    RUN(CPU "; CREATE TABLE hosts(since TEXT); CREATE TABLE plain(at TEXT, site TEXT, host, n INT);"
-            "INSERT INTO plain VALUES ('2024-01-01 00:01', 'x', 'a', 1), "
-            "('2024-01-01 00:02', 'x', 'a', 3), ('2024-01-01 00:03', 'x', 'b', 50)");
-    ROWS_ARE("SELECT increase(n, at) FROM plain", "49.0");
-    sdb_sql_on_warning(sql, count_warning, &count);
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        count = 0;
-        ck_assert_str_ne(query(sql, "SELECT count(*) FROM (SELECT DISTINCT * FROM (%s))",
-                               cases[i].query), "");
-        ck_assert_msg(count == cases[i].warnings, "%s: %d", cases[i].query, count);
+    RUN(CPU "; INSERT INTO cpu VALUES ('2024-01-01 02:10:00', 'a', 1);"
+            "CREATE TABLE hosts(since TEXT); INSERT INTO hosts VALUES ('2024-01-01 02:10:00')");
+    for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++) {
+        ck_assert_msg(strstr(query(sql, "SELECT 1 FROM %s" BY_HOUR, hidden[i]),
+                             "cannot take its range"), "%s", hidden[i]);
+        ck_assert_str_eq(query(sql, "SELECT 1 FROM %s GROUP BY time_bucket_gapfill('1h', time, "
+                               START ", " STOP ")", hidden[i]), "1;1;1;1;1;1");
     }
-    sdb_sql_on_warning(sql, NULL, NULL);
+    ROWS_ARE("SELECT 1 FROM cpu, hosts WHERE time >= since AND time BETWEEN " START " AND " STOP
+             BY_HOUR, "1;1;1;1;1;1;1");
+    ROWS_ARE("SELECT count(*) FROM cpu, hosts WHERE time = since AND since >= " START BY_HOUR,
+             "NULL;NULL;1");
+    ROWS_ARE("SELECT count(*) FROM cpu WHERE time IS NOT NULL AND time <> " STOP BY_HOUR, "1");
+    FAILS("SELECT 1 FROM cpu GROUP BY strftime('%H', " HOUR ")", "whole term of GROUP BY");
+    FAILS("SELECT " HOUR " AS h FROM cpu GROUP BY h, date(h)", "whole term of GROUP BY");
+    FAILS("SELECT " HOUR " FROM cpu GROUP BY time_bucket('1h', time)", "whole term of GROUP BY");
+    /* The table of a maintained view from an earlier release stays writable. */
+    ROWS_ARE("CREATE TABLE p(time TIMESTAMP); PRAGMA loading_dump = ON; BEGIN;"
+             "CREATE MATERIALIZED VIEW v AS SELECT date(" HOUR ") AS d, count(*) FROM p "
+             "WHERE date(time) > '2000' GROUP BY d; COMMIT; INSERT INTO p VALUES (" START ");"
+             "REFRESH MATERIALIZED VIEW v; SELECT * FROM v; PRAGMA integrity_check",
+             "2024-01-01|1;ok");
+}
+END_TEST
+
+START_TEST(counters_of_other_tables_are_not_mixed)
+{
+    static const char *const tags[][3] = {
+        {"TEXT", "'a'", "'b'"}, {"INT", "1", "2"}, {"REAL", "1", "2"}, {"", "x'00'", "NULL"}};
+    static const char *const mixed[] = {
+        "SELECT increase(n, at) FROM p", "SELECT increase(n, at, '1h') FROM p GROUP BY site",
+        "SELECT rate(n, at) OVER () FROM p",
+        "SELECT rate(n, at) FROM (SELECT n, at FROM p LIMIT 9)",
+        "WITH w AS MATERIALIZED (SELECT n, at FROM p) SELECT rate(n, at) FROM w",
+        ("SELECT rate(n, at) FROM (SELECT n, at FROM p WHERE id < 3 "
+         "UNION ALL SELECT n, at FROM p WHERE id >= 3)"),
+        "SELECT increase(n, at) FROM p GROUP BY ROLLUP(host)"};
+    const char *const *tag = tags[_i / 2];
+
+    ck_assert_str_eq(
+        query(sql, "CREATE TABLE p(id INT, at TEXT, site TEXT, host %s, n INT, load REAL) %s;"
+              "INSERT INTO p VALUES (1, '2024-01-01 00:01', 'x', %s, 1000, 0.5), "
+              "(2, '2024-01-01 00:02', 'x', %s, 5, 1), (3, '2024-01-01 00:03', 'x', %s, 1010, 1), "
+              "(4, '2024-01-01 00:04', 'x', %s, 6, 2)", tag[0], _i % 2 ? "ENGINE = COLUMN" : "",
+              tag[1], tag[2], tag[1], tag[2]), "");
+    for (size_t i = 0; i < sizeof mixed / sizeof *mixed; i++)
+        FAILS(mixed[i], "column host varies within a group");
+    ROWS_ARE("SELECT increase(n, at) FROM p GROUP BY host ORDER BY 1", "1.0;10.0");
+    ROWS_ARE("SELECT increase(n, at) FROM (SELECT n, at FROM p WHERE id = 1 "
+             "UNION ALL SELECT n, at FROM p WHERE id = 3)", "10.0");
+    ROWS_ARE("SELECT increase(n, at) FROM (SELECT DISTINCT at, n FROM p)", "1016.0");
+}
+END_TEST
+
+START_TEST(keys_times_and_measurements_are_no_tags)
+{
+    RUN(CPU "; CREATE TABLE p(key TEXT PRIMARY KEY, at TEXT, seen DATETIME, n INT, errors INT);"
+            "INSERT INTO p SELECT 'k' || value, datetime(value, 'unixepoch'), "
+            "datetime(value / 9, 'unixepoch'), value * 2, value FROM generate_series(1, 100)");
+    ROWS_ARE("SELECT increase(n, at) FROM p", "198.0");
+    RUN("UPDATE p SET errors = 3 WHERE errors = 100");
+    FAILS("SELECT increase(n, at) FROM p", "column errors varies");
+    ROWS_ARE("SELECT increase(n, at), increase(errors, at) FROM p", "198.0|101.0");
+    FAILS("SELECT rate(usage, time) FROM (SELECT DISTINCT time, usage FROM cpu)", "hides a tag");
 }
 END_TEST
 
@@ -514,7 +551,9 @@ int main(void)
     tcase_add_test(cases, functions_read_text_times_and_decimals);
     tcase_add_test(cases, the_range_of_gaps_does_not_depend_on_the_plan);
     tcase_add_test(cases, gaps_are_filled_for_each_series);
-    tcase_add_test(cases, hidden_ranges_and_tags_give_warnings);
+    tcase_add_test(cases, gap_filling_refuses_a_range_that_it_cannot_read);
+    tcase_add_loop_test(cases, counters_of_other_tables_are_not_mixed, 0, 8);
+    tcase_add_test(cases, keys_times_and_measurements_are_no_tags);
     tcase_add_test(cases, the_scan_takes_filters_aggregates_and_limits);
     add_api_tests(suite);
     add_codec_tests(suite);

@@ -116,9 +116,9 @@ def models():
         for error in both(server, "import", "--table=cpu", "-", text=row + "3", status=1):
             assert "same tags and time" in error
         same_export(server, "--table=cpu")
-        early = subprocess.run([SDB, "import", url, "--format=influx", "-"], check=True, text=True,
+        early = subprocess.run([SDB, "import", url, "--format=influx", "-"], check=False, text=True,
                                input="early v=1 1700000000", capture_output=True)
-        assert "early 1970" in early.stderr, early
+        assert early.returncode == 1 and "early 1970" in early.stderr, early
         assert "through a server" in sdb("import", url, "all.dump", status=2)
 
 
