@@ -243,8 +243,8 @@ static sdb_status compile_meta(struct doc_program *p, struct doc_expr *x, doc_re
                                         "version", "created", "updated"};
     char excerpt[DOC_EXCERPT_SIZE];
 
+    (void)p;
     x->literal = spec;
-    p->reads_text_score |= doc_is_string(spec) && slice_is(doc_payload(spec), "textScore");
     for (size_t i = 0; doc_is_string(spec) && i < sizeof names / sizeof *names; i++)
         if (slice_is(doc_payload(spec), names[i])) return SDB_OK;
     return FAIL(SDB_INVALID, "unsupported $meta: %s (it takes textScore, geoNearDistance, "

@@ -70,7 +70,7 @@ void sdb__doc_program_reset(struct doc_program *p)
     p->zones = NULL;
     p->reads = NULL;
     p->shared = NULL;
-    p->notes_reads = p->reads_text_score = false;
+    p->notes_reads = false;
     p->tree_nodes = p->regex_count = 0;
 }
 
@@ -421,7 +421,6 @@ sdb_status sdb__doc_order(struct doc_program *p, doc_ref spec, struct doc_order 
 
         TRY(sdb__doc_path(p, it.name, PATH_FIELD, &field->path));
         field->is_text_score = doc_is_string(meta) && slice_is(doc_payload(meta), "textScore");
-        p->reads_text_score |= field->is_text_score;
         if (!field->is_text_score &&
             (!sdb__number_exact(it.value, &direction) || (direction != 1 && direction != -1)))
             return FAIL(SDB_INVALID, "the sort direction of \"%.*s\" must be 1, -1 or "

@@ -55,7 +55,6 @@ struct doc_program {
     struct doc_read *reads; /* the latest; see doc_reads.c */
     struct doc_shared *shared; /* see doc_shared.c */
     bool notes_reads;
-    bool reads_text_score;
 };
 
 /* Notes that what is being compiled reads this path, or with NULL, the whole document. */
@@ -94,7 +93,6 @@ struct doc_host {
     sdb_status (*poll)(void *context, size_t memory_bytes);
     void *context;
     int64_t now_ms;
-    void (*warn)(void *context, const char *message); /* may be NULL */
 };
 
 /* The first error stays in `status`; results mean nothing after that. */

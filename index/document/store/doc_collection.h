@@ -76,7 +76,6 @@ struct doc_collection {
     struct doc_catalog *catalog;
     uint64_t snapshot;  /* at which the catalog was read, or 0 */
     bool is_current;    /* for the write transaction `txn` */
-    bool has_warned_of_language;
     struct arena scratch;
     int64_t last_id_ms; /* of the last generated _id */
     uint64_t last_id_rest, random;

@@ -67,8 +67,8 @@ static sdb_status choose_scoring(struct doc_index *index, doc_ref scoring)
 {
     const sdb_slice name = doc_is_string(scoring) ? doc_payload(scoring) : slice_of("");
 
-    index->scores_by_bm25 = !slice_is(name, "mongodb");
-    if (!scoring || (index->is_text && (!index->scores_by_bm25 || slice_is(name, "bm25"))))
+    index->scores_by_bm25 = slice_is(name, "bm25");
+    if (!scoring || (index->is_text && (index->scores_by_bm25 || slice_is(name, "mongodb"))))
         return SDB_OK;
     return FAIL(SDB_INVALID, "scoring must be \"bm25\" or \"mongodb\", for a text index");
 }

@@ -66,6 +66,12 @@ SDB_MUST_USE sdb_status sdb__doc_text_open(struct doc_collection *c);
 /* Indexes `record` in place of `old`, and sets its text_number. Either may be NULL. */
 SDB_MUST_USE sdb_status sdb__doc_text_write(struct doc_collection *c, const struct doc_record *old,
                                             struct doc_record *record);
+/*
+ * Refuses a document whose field `language` would choose another stemmer in MongoDB, unless that of
+ * its `old` version did too. `index` is a text index. It and `old` may be NULL.
+ */
+SDB_MUST_USE sdb_status sdb__doc_text_check_language(const struct doc_index *index, doc_ref old,
+                                                     doc_ref document);
 SDB_MUST_USE sdb_status sdb__doc_text_clear(struct doc_collection *c);
 /* Appends the strings that an indexed path reaches, each with a line feed. */
 void sdb__doc_add_text(struct doc_builder *b, doc_ref document, const struct doc_path *path);

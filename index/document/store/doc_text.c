@@ -5,6 +5,8 @@
  * The inverted index identifies documents by integers. Each document gets such a number, stored in
  * its record, and a key maps the number back to its _id. Each indexed field is one column.
  */
+#include <assert.h>
+
 #include "engine/base/ascii.h"
 #include "index/document/store/doc_text_phrases.h"
 #include "index/document/store/doc_text_score.h"
@@ -82,25 +84,50 @@ static sdb_status remove_document(struct doc_collection *c, uint64_t number)
                 "create it again", c->name);
 }
 
-static bool names_language(doc_ref v)
+/* The name of a language that MongoDB takes for `value`, which is a name or a code, or NULL. */
+static const char *language_named(sdb_slice value)
 {
-    for (struct doc_iter it = doc_iterate(v); doc_next(&it);)
-        if ((it.has_names && slice_is(it.name, "language") && doc_is_string(it.value)) ||
-            names_language(it.value))
-            return true;
-    return false;
+    static const char *const languages[][2] = {
+        {"danish", "da"},    {"dutch", "nl"},      {"english", "en"},   {"finnish", "fi"},
+        {"french", "fr"},    {"german", "de"},     {"hungarian", "hu"}, {"italian", "it"},
+        {"norwegian", "nb"}, {"portuguese", "pt"}, {"romanian", "ro"},  {"russian", "ru"},
+        {"spanish", "es"},   {"swedish", "sv"},    {"turkish", "tr"},   {"none", "none"}};
+
+    for (size_t i = 0; i < sizeof languages / sizeof *languages; i++)
+        for (size_t k = 0; k < 2; k++)
+            if (value.size == strlen(languages[i][k]) &&
+                ascii_ncasecmp(value.data, languages[i][k], value.size) == 0)
+                return languages[i][0];
+    return NULL;
 }
 
-/* Programs rely on `language` being an ordinary field. One that writes many is told once. */
-static void warn_of_language(struct doc_collection *c, doc_ref document)
+/* A language other than `own` that a field of the document or of a nested one names, or NULL. */
+static const char *find_other_language(doc_ref v, sdb_slice own)
 {
-    if (c->has_warned_of_language || !c->host || !c->host->warn || !names_language(document))
-        return;
-    c->has_warned_of_language = true;
-    c->host->warn(c->host->context,
-                  "a field named \"language\" does not choose a document's language, as it does "
-                  "in MongoDB; the text index uses its default_language, so use a collection for "
-                  "each language");
+    for (struct doc_iter it = doc_iterate(v); doc_next(&it);) {
+        const char *name = it.has_names && slice_is(it.name, "language") && doc_is_string(it.value)
+                               ? language_named(doc_payload(it.value))
+                               : find_other_language(it.value, own);
+
+        if (name && !slice_is(own, name)) return name;
+    }
+    return NULL;
+}
+
+sdb_status sdb__doc_text_check_language(const struct doc_index *index, doc_ref old,
+                                        doc_ref document)
+{
+    const doc_ref option = index ? doc_get(index->spec, "default_language") : NULL;
+    const sdb_slice own = option ? doc_payload(option) : slice_of("english");
+    const char *other;
+
+    if (!index || slice_is(own, "none")) return SDB_OK;
+    assert(index->is_text);
+    other = find_other_language(document, own);
+    if (!other || (old && find_other_language(old, own))) return SDB_OK;
+    return FAIL(SDB_INVALID, "a field \"language\" asks for %s, but the text index stems every "
+                "document as %.*s; rename the field, use a collection for each language, or create "
+                "the index with default_language \"none\"", other, SLICE_ARGS(own));
 }
 
 sdb_status sdb__doc_text_write(struct doc_collection *c, const struct doc_record *old,
@@ -112,7 +139,6 @@ sdb_status sdb__doc_text_write(struct doc_collection *c, const struct doc_record
 
     TRY(sdb__doc_text_open(c));
     if (!record) return remove_document(c, old->text_number);
-    warn_of_language(c, record->document);
     for (unsigned i = 0; i < index->field_count; i++) {
         struct doc_builder b = {.arena = &c->scratch};
 

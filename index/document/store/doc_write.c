@@ -256,6 +256,7 @@ sdb_status sdb__collection_reindex(struct doc_collection *c, struct doc_record *
 
         if (index && each != index) continue;
         if (each->is_text) {
+            if (index) TRY(sdb__doc_text_check_language(index, NULL, record->document));
             TRY(sdb__doc_text_write(c, NULL, record));
             continue;
         }
@@ -355,8 +356,10 @@ sdb_status sdb__collection_insert(struct doc_collection *c, doc_ref document,
     if (!given) generate_id(c, generated);
     TRY(put_id_first(c, given ? given : generated, given != NULL, &record.document));
     *out_id = doc_get(record.document, "_id");
-    if (c->catalog->validator && (!meta || !meta->version))
-        TRY(sdb__collection_validate(c, record.document));
+    if (!meta || !meta->version) {
+        if (c->catalog->validator) TRY(sdb__collection_validate(c, record.document));
+        TRY(sdb__doc_text_check_language(c->catalog->text_index, NULL, record.document));
+    }
     TRY(sdb__collection_key(&c->scratch, *out_id, &record.key));
     status = given ? sdb_get(c->txn, c->keyspace, record.key, &existing) : SDB_NOTFOUND;
     if (status == SDB_OK) return fail_duplicate(c, NULL, record.document);
@@ -381,6 +384,7 @@ sdb_status sdb__collection_replace(struct doc_collection *c, const struct doc_re
     if (c->host->now_ms > record.meta.updated_ms) record.meta.updated_ms = c->host->now_ms;
     TRY(put_id_first(c, id ? id : old_id, id != NULL, &record.document));
     if (c->catalog->validator) TRY(sdb__collection_validate(c, record.document));
+    TRY(sdb__doc_text_check_language(c->catalog->text_index, old->document, record.document));
     return change(c, old, &record);
 }
 

@@ -61,7 +61,6 @@ struct doc_request {
     bool lacks_order;         /* set by such a scan */
     const struct doc_path *join_path; /* the field that must equal a value of COLLECTION_JOIN */
     struct doc_builder *description;  /* not NULL: describe the scan here, and return no rows */
-    bool reads_text_score;
 };
 
 enum command_kind {

@@ -246,15 +246,6 @@ static sdb_status apply_request(struct collection_cursor *cursor, const struct m
                           join->type == VALUE_BLOB ? join->data : sdb__doc_empty_array);
 }
 
-/* Programs rely on BM25 as the default, so the scores cannot change. */
-static void warn_of_scores(const struct collection_cursor *cursor)
-{
-    if (cursor->scan.access.text && !doc_get(cursor->scan.catalog->text_index->spec, "scoring"))
-        sdb_sql_warn(cursor->instance->sql,
-                     "textScore is BM25; for MongoDB's scores, create the text index as {key: "
-                     "{...}, scoring: \"mongodb\"}; scoring: \"bm25\" turns this warning off");
-}
-
 static sdb_status start_scan(struct collection_cursor *cursor, const struct method_scan *scan,
                              int filter_column)
 {
@@ -275,7 +266,6 @@ static sdb_status start_scan(struct collection_cursor *cursor, const struct meth
     if (!request) return SDB_OK;
     request->lacks_order = search.order && !cursor->scan.access.is_sorted;
     if (request->lacks_order) return FAIL(SDB_INVALID, "no index has the requested order");
-    if (request->reads_text_score) warn_of_scores(cursor);
     if (!request->description) return SDB_OK;
     sdb__doc_describe(c, &cursor->scan.access, request->description);
     sdb__doc_scan_stop(&cursor->scan);

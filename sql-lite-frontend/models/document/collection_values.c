@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* collection_values.c: SQL values from and to documents, and the arguments of table functions. */
-#include <sdb/hook.h>
 #include <time.h>
 
 #include "sql-lite-frontend/models/document/collection_method.h"
@@ -52,18 +51,13 @@ static sdb_status poll_run(void *context, size_t memory_bytes)
     return status;
 }
 
-static void warn_run(void *run, const char *message)
-{
-    sdb_sql_warn(((const struct run *)run)->sql, message);
-}
-
 struct doc_host sdb__doc_host(struct run *run)
 {
     struct timespec now;
 
     if (!run->now_ms && clock_gettime(CLOCK_REALTIME, &now) == 0)
         run->now_ms = now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
-    return (struct doc_host){poll_run, run, run->now_ms, warn_run};
+    return (struct doc_host){poll_run, run, run->now_ms};
 }
 
 /* ---- table functions ---------------------------------------------------------------------- */

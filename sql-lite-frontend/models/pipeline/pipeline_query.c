@@ -462,7 +462,6 @@ static sdb_status prepare(struct pipeline_query *q, const char *head, const char
     q->request = g.request = sdb__doc_alloc(&q->program, sizeof *g.request);
     if (!g.request) return SDB_NOMEM;
     g.request->search.hint = q->hint;
-    g.request->reads_text_score = q->program.reads_text_score;
     doc_builder_reset(&q->text);
     q->parameters.size = 0;
     add(&g, head, 0);

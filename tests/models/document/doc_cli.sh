@@ -48,30 +48,36 @@ done
 run "$sdb" doc insert s.sdb teas '[{t: "Tea"}, {t: ["green teas", "tea and tea", "mint"]}]'
 run "$sdb" doc index s.sdb teas '{key: {t: "text"}, scoring: "other"}'
 like "$status:$err" '1:*scoring must be*' "an unknown scoring is refused"
-run "$sdb" doc index s.sdb teas '{key: {t: "text"}, scoring: "mongodb"}'
+run "$sdb" doc index s.sdb teas '{t: "text"}'
 run "$sdb" doc find s.sdb teas '{$text: {$search: "tea green -red"}}' \
     '{_id: 0, t: 0, s: {$meta: "textScore"}}'
 is "$out" '{"s":1.1}
-{"s":3.0}' "text scores can be those of MongoDB"
-is "$err" '' "and then there is no warning"
+{"s":3.0}' "text scores are those of MongoDB"
+is "$err" '' "without a warning"
 run "$sdb" doc insert s.sdb sayings '{t: "hola", also: [{language: "spanish"}]}'
 is "$status:$err" 0: "without a text index, language is an ordinary field"
 run "$sdb" doc index s.sdb sayings '{t: "text"}'
-like "$status:$err" '0:*warning*default_language*' "a new text index warns that it ignores it"
-run "$sdb" doc insert s.sdb sayings '{t: "salut", language : "french"}'
-like "$status:$err" '0:*warning*default_language*' "so does an insert"
-echo '{"t": "ciao", "language": "italian"}' >sayings.jsonl
-run "$sdb" import s.sdb sayings.jsonl --collection sayings
-like "$status:$err" '0:*warning*default_language*' "and an import"
-run "$sdb" doc aggregate s.sdb sayings '[{$match: {$text: {$search: "hola"}}},
-    {$sort: {s: {$meta: "textScore"}}}]'
-like "$status:$err" '0:*warning: textScore is BM25*' "a pipeline warns of the default score"
+like "$status:$err" '1:*asks for spanish*default_language*' "a new text index refuses it"
+run "$sdb" doc index s.sdb sayings '{key: {t: "text"}, default_language: "none"}'
+is "$status:$err" 0: "unless it stems no words"
+"$sdb" doc index s.sdb words '{t: "text"}'
+run "$sdb" doc insert s.sdb words '[{t: "hi", language: "EN"}, {t: "def", language: "python"}]'
+is "$status:$err" 0: "a document may name the index's language, or one without a stemmer"
+run "$sdb" doc insert s.sdb words '{t: "salut", language : "fr"}'
+like "$status:$err" '1:*asks for french*' "an insert refuses another"
+echo '{"t": "ciao", "language": "italian"}' >words.jsonl
+run "$sdb" import s.sdb words.jsonl --collection words
+like "$status:$err" '1:*asks for italian*' "so does an import"
+run "$sdb" s.sdb "UPDATE words SET doc = json_set(doc, '\$.language', 'dutch')"
+like "$status:$err" '1:*asks for dutch*' "and an update"
+run "$sdb" s.sdb "INSERT INTO words(doc, version) VALUES ('{\"language\":\"dutch\"}', 3);
+    UPDATE words SET doc = json_set(doc, '\$.t', 'hoi'); SELECT count(*) FROM words"
+is "$out$err" 3 "a document from a dump is loaded, and can be updated"
 run "$sdb" doc insert s.sdb shops '[{_id: 1, t: "CAFÉ shop"}, {_id: 2, t: "cafe, shopping"},
     {_id: 3, t: ["cafe", "shop"]}, {_id: 4, t: "green tea"}]'
-run "$sdb" doc index s.sdb shops '{t: "text"}'
+run "$sdb" doc index s.sdb shops '{key: {t: "text"}, scoring: "bm25"}'
 run "$sdb" doc find s.sdb shops '{$text: {$search: "tea"}}' '{s: {$meta: "textScore"}}'
-like "$out" '*"s":1.20397*' "the default score is BM25: ln(1 + 3.5 / 1.5)"
-like "$err" '*warning: textScore is BM25*scoring: "mongodb"*' "a warning says how to change that"
+like "$out" '*"s":1.20397*' "the score can be BM25: ln(1 + 3.5 / 1.5)"
 run "$sdb" doc find s.sdb shops '{$text: {$search: "\"cafe shop\""}}' '{t: 0}'
 is "$out" '{"_id":1}' "a phrase matches literally, except for case and accents"
 run "$sdb" doc find s.sdb shops '{$text: {$search: "cafe -\"cafe shop\""}}' --count

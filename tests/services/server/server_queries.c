@@ -342,8 +342,8 @@ START_TEST(each_form_of_reply_has_its_own_warnings)
     EXPECT(client_sql(READER, "SELECT warn(1), warn(2), warn(1)"), 200,
            "]],\"warnings\":[\"\\\"1\\\"\",\"\\\"2\\\"\"]}");
     EXPECT(client_sql(READER, "SELECT 1"), 200, "[[1]]}");
-    EXPECT(client_sql(WRITER, "CREATE TABLE t(id SERIAL); SELECT 2"), 200,
-           "\"last_insert_rowid\":0,\"warnings\":[\"SERIAL does not");
+    EXPECT(client_sql(WRITER, "CREATE TABLE t AS SELECT warn(7); SELECT 2"), 200,
+           "\"last_insert_rowid\":0,\"warnings\":[\"\\\"7");
     EXPECT(SQL(READER, "{\"batch\":[\"SELECT warn(3) AS a\",\"SELECT 4 AS b\"]}"), 200,
            "\"warnings\":[\"\\\"3\\\"\"]},{\"columns\":[\"b\"],\"rows\":[[4]]}]}");
     EXPECT(client_sql(READER, "SELECT warn(5); SELECT nope"), 400, "\"warnings\":[\"\\\"5");
@@ -353,15 +353,11 @@ START_TEST(each_form_of_reply_has_its_own_warnings)
     EXPECT(client_sql(READER, "SELECT warn(6), hex(zeroblob(500)), abs(iif(value < 3000, 0, "
                               "-9223372036854775808)) FROM generate_series(1, 3000)"),
            200, "\"code\":\"limit\",\"warnings\":[\"\\\"6\\\"\"]}");
-    EXPECT(client_call(WRITER, "POST /v1/series", "cpu usage=1 1700000000"), 200,
-           "\"warnings\":[\"timestamps are read as nanoseconds");
+    EXPECT(client_call(WRITER, "POST /v1/series", "cpu usage=1 1700000000"), 400, "early 1970");
+    EXPECT(client_call(WRITER, "POST /api/v2/write", "cpu usage=1 1700000000"), 204, "");
     EXPECT(client_call(WRITER, "POST /v1/docs/c/indexes", "{\"t\":\"text\"}"), 204, "");
-    EXPECT(client_call(WRITER, "POST /v1/docs/c", "{\"t\":\"tea\",\"language\":\"dutch\"}"), 200,
-           "\"warnings\":[\"a field named");
-    EXPECT(client_call(READER, "POST /v1/docs/c/find",
-                       "{\"filter\":{\"$text\":{\"$search\":\"tea\"}},"
-                       "\"sort\":{\"s\":{\"$meta\":\"textScore\"}}}"),
-           200, "}],\"warnings\":[\"textScore is BM25");
+    EXPECT(client_call(WRITER, "POST /v1/docs/c", "{\"t\":\"tea\",\"language\":\"dutch\"}"), 400,
+           "asks for dutch");
     ck_assert_ptr_null(strstr(server_log(), "a statement has a warning"));
     /* The protocol of libSQL has no place for them. */
     EXPECT(client_call(READER, "POST /v2/pipeline",
