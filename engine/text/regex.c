@@ -76,14 +76,9 @@ static void release(void *memory, void *regex)
 
 static uint32_t compile_options(unsigned flags)
 {
-    /* A possessive repeat would scan the subject without counting steps. */
-    const uint32_t translated = PCRE2_ANCHORED | PCRE2_NO_AUTO_POSSESS;
-
     return PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C |
-           (flags & REGEX_TRANSLATED ? translated : 0) |
-           (flags & (REGEX_TRANSLATED | REGEX_VALID_SUBJECT) ? 0 : PCRE2_MATCH_INVALID_UTF) |
+           (flags & REGEX_VALID_SUBJECT ? 0 : PCRE2_MATCH_INVALID_UTF) |
            (flags & REGEX_STRICT_DOLLAR ? PCRE2_DOLLAR_ENDONLY : 0) |
-           (flags & REGEX_NO_CAPTURE ? PCRE2_NO_AUTO_CAPTURE : 0) |
            (flags & REGEX_IGNORE_CASE ? PCRE2_CASELESS : 0) |
            (flags & REGEX_MULTILINE ? PCRE2_MULTILINE : 0) |
            (flags & REGEX_DOT_ALL ? PCRE2_DOTALL : 0) |
@@ -106,8 +101,7 @@ static pcre2_code *compile_text(struct regex *r, sdb_slice text, uint32_t option
 
     *out_error = PCRE2_ERROR_HEAP_FAILED;
     if (!context) return NULL;
-    pcre2_set_parens_nest_limit(
-        context, r->flags & REGEX_TRANSLATED ? 2 * REGEX_POSIX_NESTING_MAX : REGEX_NESTING_MAX);
+    pcre2_set_parens_nest_limit(context, REGEX_NESTING_MAX);
     pcre2_set_compile_recursion_guard(context, lacks_stack, NULL);
     code = pcre2_compile(text.data, text.size, compile_options(r->flags) | options, out_error,
                          out_offset, context);
@@ -145,7 +139,7 @@ static sdb_status compile(struct regex *r)
     r->match = pcre2_match_data_create_from_pattern(r->code, r->general);
     r->limits = pcre2_match_context_create(r->general);
     if (!r->match || !r->limits) return SDB_NOMEM;
-    if (!(r->flags & REGEX_TRANSLATED)) pcre2_set_depth_limit(r->limits, REGEX_DEPTH_MAX);
+    pcre2_set_depth_limit(r->limits, REGEX_DEPTH_MAX);
     pcre2_set_heap_limit(r->limits, REGEX_HEAP_MAX);
     return SDB_OK;
 }
@@ -156,13 +150,13 @@ sdb_status sdb__regex_new(const sdb_allocator *a, sdb_slice pattern, unsigned fl
     struct regex *r;
     sdb_status status;
 
-    if (pattern.size > REGEX_PATTERN_MAX && !(flags & REGEX_TRANSLATED))
+    if (pattern.size > REGEX_PATTERN_MAX)
         return FAIL(SDB_LIMIT, "a regular expression may have at most %d bytes, got %zu",
                     REGEX_PATTERN_MAX, pattern.size);
     r = sdb__mem_zalloc(a, 1, sizeof *r + strlen(CALLOUT) + pattern.size + 1);
     if (!r) return SDB_NOMEM;
     r->allocator = a;
-    r->match_options = flags & (REGEX_VALID_SUBJECT | REGEX_TRANSLATED) ? PCRE2_NO_UTF_CHECK : 0;
+    r->match_options = flags & REGEX_VALID_SUBJECT ? PCRE2_NO_UTF_CHECK : 0;
     r->flags = flags;
     memcpy(r->text, CALLOUT, sizeof CALLOUT);
     if (pattern.size) memcpy(r->text + strlen(CALLOUT), pattern.data, pattern.size);
@@ -450,106 +444,6 @@ bool sdb__regex_group(const struct regex *regex, unsigned group, size_t *out_sta
     return true;
 }
 
-/* ---- translated patterns, which are anchored and need no groups ---------------------------- */
-
-enum {
-    STEPS_MAX = 50000000,
-    HEAP_MAX_KIB = 256 * 1024,  /* for backtracking points */
-    QUICK_HEAP_KIB = 4 * 1024,
-    DFA_STATES_MAX = 256,
-    DFA_STATES_MIN = 16,
-    DFA_BOUNDED_WORK = 1 << 27, /* bytes times pairs of states */
-    DFA_CALLOUT_FACTOR = 2,     /* the callout before an item is a state too */
-    DFA_WORKSPACE = 2 + 6 * DFA_CALLOUT_FACTOR * DFA_STATES_MAX /* ints: two lists of states */
-};
-
-static uint64_t step_limit(sdb_slice subject, uint32_t steps)
-{
-    return steps + (uint64_t)subject.size * STEPS_PER_BYTE;
-}
-
-/* One step may scan the subject, or in a regular pattern as many characters as that has states. */
-static int backtrack_quickly(struct regex *r, sdb_slice subject)
-{
-    const uint64_t steps = step_limit(subject, QUICK_STEPS);
-    uint64_t unpolled_steps = ATTEMPT_WORK / (subject.size + 1);
-    int result;
-
-    (void)pcre2_set_heap_limit(r->limits, QUICK_HEAP_KIB);
-    if (!may_scan(r, subject.size + 1)) return STOPPED;
-    if (steps > unpolled_steps) {
-        if (!succeeds(r, add_nfa(r))) return STOPPED;
-        if (r->nfa) unpolled_steps = ATTEMPT_WORK / r->nfa->state_count;
-    }
-    if (steps <= unpolled_steps) return backtrack(r, r->code, subject, 0, 0, steps);
-    result = backtrack(r, r->code, subject, 0, 0, unpolled_steps);
-    return result == UNDECIDED ? backtrack_polling(r, subject, 0, steps) : result;
-}
-
-static int run_dfa(struct regex *r, sdb_slice subject, bool is_bounded)
-{
-    int workspace[DFA_WORKSPACE], result;
-    const pcre2_code *code = r->code;
-    size_t states = DFA_STATES_MAX;
-
-    while (is_bounded && states > DFA_STATES_MIN &&
-           subject.size > DFA_BOUNDED_WORK / (states * states))
-        states /= 2;
-    if (subject.size > WINDOW_BYTES) {
-        if (!succeeds(r, add_callouts(r))) return STOPPED;
-        if (r->callout_code) code = r->callout_code;
-        states *= DFA_CALLOUT_FACTOR;
-    }
-    r->last_callout = 0;
-    (void)pcre2_set_match_limit(r->limits, UINT32_MAX); /* here it counts lookarounds */
-    (void)pcre2_set_callout(r->limits, poll_in_callout, r);
-    result = pcre2_dfa_match(code, subject.data, subject.size, 0,
-                             PCRE2_NO_UTF_CHECK | PCRE2_DFA_SHORTEST, r->match, r->limits,
-                             workspace, 2 + 6 * states);
-    (void)pcre2_set_callout(r->limits, NULL, NULL);
-    return result;
-}
-
-static int test_linearly(struct regex *r, sdb_slice subject, bool is_bounded)
-{
-    uint32_t backrefs = 0;
-
-    if (!succeeds(r, add_nfa(r))) return STOPPED;
-    if (r->nfa) return search_to_end(r, subject, 0);
-    (void)pcre2_pattern_info(r->code, PCRE2_INFO_BACKREFMAX, &backrefs);
-    return backrefs ? UNDECIDED : run_dfa(r, subject, is_bounded);
-}
-
-/*
- * A search has up to three stages, each of which polls if it can take long:
- * 1. Backtracking, with a few steps for each byte. That decides nearly every search.
- * 2. The NFA or, for other patterns, PCRE2's DFA matcher. That one cannot do back-references, and
- *    gives up beyond DFA_STATES_MAX simultaneous states, because it compares them in pairs.
- * 3. Backtracking again, with STEPS_MAX more steps. Beyond that the search fails with an error.
- */
-sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool is_bounded,
-                           struct cancel_check cancel, bool *out_found)
-{
-    const uint32_t steps = is_bounded ? (uint32_t)REGEX_STEPS_MAX : (uint32_t)STEPS_MAX;
-    const uint32_t heap_kib = is_bounded ? (uint32_t)REGEX_HEAP_MAX : (uint32_t)HEAP_MAX_KIB;
-    int result;
-
-    regex->meter.cancel = cancel;
-    result = backtrack_quickly(regex, subject);
-    if (!is_decided(result) && result != STOPPED)
-        result = test_linearly(regex, subject, is_bounded);
-    if (!is_decided(result) && result != STOPPED) {
-        (void)pcre2_set_heap_limit(regex->limits, heap_kib);
-        result = backtrack_polling(regex, subject, 0, step_limit(subject, steps));
-    }
-    *out_found = result >= 0;
-    if (is_decided(result)) return SDB_OK;
-    if (result == STOPPED) return regex->status;
-    if (result == PCRE2_ERROR_NOMEMORY) return SDB_NOMEM;
-    return FAIL(SDB_LIMIT, "the REGEXP match exceeds the limit of %u backtracking steps or %u MiB; "
-                "simplify the pattern", steps, heap_kib / 1024);
-}
-
 #else
 
 sdb_status sdb__regex_new(const sdb_allocator *a, sdb_slice pattern, unsigned flags,
@@ -567,13 +461,6 @@ sdb_status sdb__regex_match(struct regex *regex, sdb_slice subject, size_t start
 {
     (void)start, (void)cancel, (void)out_found;
     return sdb__regex_new(NULL, subject, 0, &regex);
-}
-
-sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool is_bounded,
-                           struct cancel_check cancel, bool *out_found)
-{
-    (void)is_bounded;
-    return sdb__regex_match(regex, subject, 0, cancel, out_found);
 }
 
 unsigned sdb__regex_group_count(const struct regex *regex)

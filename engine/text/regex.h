@@ -20,7 +20,6 @@
 enum {
     REGEX_PATTERN_MAX = 32768,     /* bytes */
     REGEX_NESTING_MAX = 100,       /* of parentheses */
-    REGEX_POSIX_NESTING_MAX = 250, /* the same before a translation, which may double it */
     REGEX_STEPS_MAX = 10000000,    /* backtracking steps of one match */
     REGEX_DEPTH_MAX = 1000000,     /* pending backtracking points */
     REGEX_HEAP_MAX = 32 * 1024     /* KiB for those points */
@@ -32,10 +31,8 @@ enum {
     REGEX_DOT_ALL = 1 << 2,     /* s: . matches a line break */
     REGEX_EXTENDED = 1 << 3,    /* x: white space and # comments are ignored */
     REGEX_WHOLE = 1 << 4,       /* the pattern must match the whole subject */
-    REGEX_NO_CAPTURE = 1 << 5,  /* plain parentheses only group */
-    REGEX_TRANSLATED = 1 << 6,  /* from regex_translate.h, for sdb__regex_test */
-    REGEX_STRICT_DOLLAR = 1 << 7, /* $ does not match before a final line break */
-    REGEX_VALID_SUBJECT = 1 << 8  /* the caller validates the UTF-8, and starts at a character */
+    REGEX_STRICT_DOLLAR = 1 << 5, /* $ does not match before a final line break */
+    REGEX_VALID_SUBJECT = 1 << 6  /* the caller validates the UTF-8, and starts at a character */
 };
 
 struct regex;
@@ -49,13 +46,6 @@ void sdb__regex_free(struct regex *regex);
 /* Searches from byte offset `start`. Returns SDB_LIMIT if one of the limits above is reached. */
 SDB_MUST_USE sdb_status sdb__regex_match(struct regex *regex, sdb_slice subject, size_t start,
                                          struct cancel_check cancel, bool *out_found);
-/*
- * Matches a REGEX_TRANSLATED pattern against valid UTF-8, in linear time where possible. It sets no
- * groups. Returns SDB_LIMIT beyond 50 million backtracking steps or 256 MiB. For patterns from
- * untrusted clients, `is_bounded` selects REGEX_STEPS_MAX and REGEX_HEAP_MAX instead.
- */
-SDB_MUST_USE sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool is_bounded,
-                                        struct cancel_check cancel, bool *out_found);
 /* The number of capture groups, not counting the whole match. */
 unsigned sdb__regex_group_count(const struct regex *regex);
 /* The byte range of a group in the last match; 0 is the whole match. False if it is unset. */

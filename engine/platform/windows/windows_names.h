@@ -352,14 +352,6 @@ OS_CALL(locale_t, newlocale, int mask, const char *name, locale_t base);
 OS_CALL(locale_t, uselocale, locale_t locale);
 #define freelocale free
 
-typedef int regex_t;
-enum { REG_EXTENDED, REG_NOSUB };
-#define regcomp(regex, ...) (windows_ignore(regex, __VA_ARGS__) + 1)
-#define regexec(regex, ...) (windows_ignore(regex, __VA_ARGS__) + 1)
-#define regfree (void)windows_ignore
-#define regerror(error, regex, to, size)                                                           \
-    snprintf(to, size, "it has a syntax error, or it or the text is not UTF-8")
-
 #undef strcasecmp
 #undef strncasecmp
 #define strcasecmp _stricmp

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* func_regexp.c: regular expressions, with DuckDB's arguments and options, matched by PCRE2. */
+#include "sql-lite-frontend/func/analytics/func_regexp.h"
+
 #include "engine/base/ascii.h"
 #include "engine/text/utf8.h"
 #include "sql-lite-frontend/expr/run_meter.h"
@@ -76,7 +78,7 @@ static sdb_status regexp_test(SCALAR_PARAMS, unsigned flags)
     return SDB_OK;
 }
 
-static sdb_status regexp_matches(SCALAR_PARAMS) { return regexp_test(call, args, count, out, 0); }
+sdb_status sdb__regexp_matches(SCALAR_PARAMS) { return regexp_test(call, args, count, out, 0); }
 
 static sdb_status regexp_full_match(SCALAR_PARAMS)
 {
@@ -154,8 +156,8 @@ static sdb_status regexp_replace(SCALAR_PARAMS)
 const struct function sdb__functions_regexp[] = {
     {PURE_SCALAR("regexp_extract", 2, 4, regexp_extract, STRICT_TEXT), .drifts_from = 1},
     {PURE_SCALAR("regexp_full_match", 2, 3, regexp_full_match, STRICT_BOOLEAN), .drifts_from = 1},
-    {PURE_SCALAR("regexp_like", 2, 3, regexp_matches, STRICT_BOOLEAN), .drifts_from = 1},
-    {PURE_SCALAR("regexp_matches", 2, 3, regexp_matches, STRICT_BOOLEAN), .drifts_from = 1},
+    {PURE_SCALAR("regexp_like", 2, 3, sdb__regexp_matches, STRICT_BOOLEAN), .drifts_from = 1},
+    {PURE_SCALAR("regexp_matches", 2, 3, sdb__regexp_matches, STRICT_BOOLEAN), .drifts_from = 1},
     {PURE_SCALAR("regexp_replace", 3, 4, regexp_replace, STRICT_TEXT), .drifts_from = 1},
     {.name = NULL},
 };

@@ -129,8 +129,7 @@ static void compare_random_pattern(void)
     static const uint32_t options[][2] = {
         {REGEX_IGNORE_CASE, PCRE2_CASELESS}, {REGEX_MULTILINE, PCRE2_MULTILINE},
         {REGEX_DOT_ALL, PCRE2_DOTALL}, {REGEX_STRICT_DOLLAR, PCRE2_DOLLAR_ENDONLY},
-        {REGEX_WHOLE, PCRE2_ANCHORED | PCRE2_ENDANCHORED},
-        {REGEX_NO_CAPTURE, PCRE2_NO_AUTO_CAPTURE}};
+        {REGEX_WHOLE, PCRE2_ANCHORED | PCRE2_ENDANCHORED}};
     const bool may_be_invalid = random_below(&seed, 2);
     uint32_t flags = may_be_invalid ? 0 : REGEX_VALID_SUBJECT;
     uint32_t own = PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C;
@@ -255,45 +254,6 @@ START_TEST(a_search_does_not_read_far_beyond_its_match)
     ck_assert_int_eq(munmap(text, 2 * half), 0);
 }
 END_TEST
-
-/* Tests `size` letters and then `tail`, as a server's REGEXP does. SDB_NOTFOUND: no match. */
-static sdb_status test_run(const char *text, size_t size, const char *tail, unsigned allowed_polls)
-{
-    const unsigned flags = REGEX_TRANSLATED | (strstr(text, "\\g") ? 0 : REGEX_NO_CAPTURE);
-    struct polls polls = {.allowed = allowed_polls};
-    struct regex *regex;
-    sdb_status status;
-    bool found;
-
-    memset(subject, 'a', size);
-    memcpy(subject + size, tail, strlen(tail) + 1);
-    ck_assert(sdb__regex_new(&sdb__mem_default, (sdb_slice){text, strlen(text)}, flags, &regex) ==
-              SDB_OK);
-    status = sdb__regex_test(regex, (sdb_slice){subject, strlen(subject)}, true,
-                             (struct cancel_check){count_poll, &polls}, &found);
-    sdb__regex_free(regex);
-    return status == SDB_OK && !found ? SDB_NOTFOUND : status;
-}
-
-/* The patterns spend their time in the first stage, the NFA, the DFA and the last stage. */
-START_TEST(every_stage_of_a_translated_search_can_be_cancelled)
-{
-    static const char *const patterns[] = {".*?[ab]{9000}[bc]", ".*?(a|aa){1,200}[bc]",
-                                           ".*?(a*)*[bc]", ".*?(a*)(a*)\\g{1}\\g{2}[bc]"};
-
-    ck_assert_int_eq(test_run(patterns[_i], _i < 3 ? 20000 : 1000, "", 8), SDB_CANCELLED);
-}
-END_TEST
-
-START_TEST(translated_patterns_need_no_backtracking)
-{
-    static const char *const patterns[] = {".*?(a|aa){1,200}[bc]", ".*?(a*)*[bc]",
-                                           ".*?(?<![b])(a|aa)*[bc]"};
-
-    ck_assert_int_eq(test_run(patterns[_i], 2000, " ab", 1000), SDB_OK);
-    ck_assert_int_eq(test_run(patterns[_i], 2000, " ad", 1000), SDB_NOTFOUND);
-}
-END_TEST
 #else
 START_TEST(patterns_are_refused_without_pcre2)
 {
@@ -316,8 +276,6 @@ int main(void)
     tcase_add_test(cases, regular_patterns_take_linear_work);
     tcase_add_test(cases, every_kind_of_search_can_be_cancelled);
     tcase_add_test(cases, a_search_does_not_read_far_beyond_its_match);
-    tcase_add_loop_test(cases, every_stage_of_a_translated_search_can_be_cancelled, 0, 4);
-    tcase_add_loop_test(cases, translated_patterns_need_no_backtracking, 0, 3);
 #else
     tcase_add_test(cases, patterns_are_refused_without_pcre2);
 #endif

@@ -151,7 +151,7 @@ def statements():
 
 
 def regexp():
-    subprocess.run([SDB, "test.sdb", "CREATE TABLE codes(c CHECK (c REGEXP '^[[:upper:]]+$'))"],
+    subprocess.run([SDB, "test.sdb", "CREATE TABLE codes(c CHECK (c REGEXP '^[A-ZÉ]+$'))"],
                    check=True)
     with serve(SDB, "--no-auth") as server:
         server.sql("INSERT INTO codes VALUES ('AB'), ('ÉA'), (NULL)")
@@ -159,13 +159,10 @@ def regexp():
         long = "printf('%.*c', 50000, 'a')"
         assert server.sql(f"SELECT {long} REGEXP '.*a.*[bc]'") == [[0]]
         assert server.sql(f"SELECT {long} REGEXP '(a|b)*(a|b){{30}}[cd]'") == [[0]]
-        every_block = "(SELECT group_concat(char(value)) FROM generate_series(65536, 1114111, 128))"
         for sql, cause in ((f"SELECT {long} REGEXP '(a|b)*(a|b)\\2[cd]'", "10000000"),
                            (f"SELECT 'a' REGEXP {long}", "32768 bytes"),
-                           (f"SELECT {every_block} REGEXP '{'[[:digit:]]' * 1000}'", "PCRE2"),
                            ("INSERT INTO codes VALUES ('ab')", "CHECK"),
-                           ("SELECT 'a' REGEXP '('", "not a valid regular expression"),
-                           ("SELECT x'ff' REGEXP 'a'", "valid UTF-8")):
+                           ("SELECT 'a' REGEXP '('", "invalid regular expression")):
             assert cause in call(server.address, "/v1/sql", {"sql": sql}).json()["error"]
 
 

@@ -177,7 +177,7 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
 {
     const sdb_server_options options = {.size = sizeof options, .config = config,
                                         .log = serve_output_log,
-                                        .prepare_sql = regexp_define_bounded};
+                                        .prepare_sql = regexp_define};
     struct serve_command command = {tool, args};
     struct args opening = *args;
     sdb_server *server = NULL;
