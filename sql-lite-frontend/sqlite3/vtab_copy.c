@@ -348,6 +348,16 @@ static void write_localized_rows(struct builder *b)
     write_rows_target(b, false);
 }
 
+/* The command that loads tokens also says which version of Unicode they come from. */
+static void add_token_command(struct builder *b)
+{
+    if (b->copy->from_sqlite)
+        add(b, "'load-tokens'");
+    else
+        add(b, "(SELECT CASE WHEN version IS NULL THEN 'insert-tokens' ELSE 'load-tokens' END "
+            "FROM fts5_unicode('%q', '%q'))", b->copy->name, b->copy->schema);
+}
+
 /* Each column is a list of HEX:offset. With detail=none, all tokens go to the first one. */
 static void write_token_rows(struct builder *b)
 {
@@ -355,7 +365,9 @@ static void write_token_rows(struct builder *b)
     bool is_first = true;
 
     begin(b, &copy->rows.select);
-    add(b, copy->to_sqlite ? "SELECT doc" : "SELECT 'insert-tokens', doc");
+    add(b, "SELECT ");
+    if (!copy->to_sqlite) add_token_command(b);
+    add(b, copy->to_sqlite ? "doc" : ", doc");
     for (unsigned i = 0; i < copy->column_count; i++) {
         const char *name = b->columns[i].name;
 
@@ -393,7 +405,9 @@ static void write_fts4_token_rows(struct builder *b)
     copy->cannot_copy_rows = copy->from_sqlite || copy->to_sqlite;
     if (copy->cannot_copy_rows) return;
     begin(b, &copy->rows.select);
-    add(b, "SELECT 'insert-tokens=' || group_concat(item, ' '), doc FROM "
+    add(b, "SELECT ");
+    add_token_command(b);
+    add(b, " || '=' || group_concat(item, ' '), doc FROM "
         "(SELECT doc, hex(term) || ':' || \"offset\" || '@' || col AS item FROM ");
     add_instances(b);
     add(b, " UNION ALL SELECT id, '' FROM ");

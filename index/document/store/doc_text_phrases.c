@@ -44,7 +44,8 @@ sdb_status sdb__text_phrases_add(struct arena *arena, struct doc_text_phrases **
 
     if (!phrase || !set) return FAIL(SDB_NOMEM, "out of memory in $text");
     if (!*phrases)
-        *set = (struct doc_text_phrases){arena->allocator, {NULL, DIACRITICS_ALL_SCRIPTS}, NULL};
+        *set = (struct doc_text_phrases){
+            arena->allocator, {.remove_diacritics = DIACRITICS_ALL_SCRIPTS}, NULL};
     *phrases = set;
     *phrase = (struct literal_phrase){set->first, {.arena = arena}, is_excluded};
     TRY(fold_phrase_text(set, text, &phrase->folded));

@@ -50,14 +50,6 @@ uint32_t sdb__unicode_categories(char major, char minor)
     return set;
 }
 
-#ifdef HAVE_UTF8PROC
-
-_Static_assert((int)UNICODE_CO == (int)UTF8PROC_CATEGORY_CO &&
-                   (int)UNICODE_ND == (int)UTF8PROC_CATEGORY_ND,
-               "categories are numbered as in utf8proc");
-
-enum { EXPANSION_MAX = 8, CAPITAL_I_WITH_DOT = 0x130 };
-
 /* The combining marks that occur in the canonical decomposition of a Latin letter. */
 static bool is_diacritic(uint32_t code)
 {
@@ -69,6 +61,14 @@ static bool is_diacritic(uint32_t code)
         if (code <= ranges[i][1]) return true;
     return false;
 }
+
+#ifdef HAVE_UTF8PROC
+
+_Static_assert((int)UNICODE_CO == (int)UTF8PROC_CATEGORY_CO &&
+                   (int)UNICODE_ND == (int)UTF8PROC_CATEGORY_ND,
+               "categories are numbered as in utf8proc");
+
+enum { EXPANSION_MAX = 8, CAPITAL_I_WITH_DOT = 0x130 };
 
 static utf8proc_ssize_t expand(uint32_t code, utf8proc_option_t option, utf8proc_int32_t *out)
 {
@@ -101,35 +101,51 @@ static uint32_t remove_diacritics(uint32_t code, unsigned mode)
     return (uint32_t)ascii_to_lower(parts[0]);
 }
 
-sdb_status sdb__unicode_load(const sdb_allocator *allocator, struct unicode_cache *cache,
-                             uint32_t code)
+static sdb_status ask_library(uint32_t code, unsigned mode, uint32_t *out_folded,
+                              enum unicode_category *out_category)
 {
-    uint32_t folded = fold_case(code);
-
-    if (!cache->entries) {
-        cache->entries = sdb__mem_zalloc(allocator, UNICODE_CACHE_SIZE, sizeof *cache->entries);
-        if (!cache->entries) return SDB_NOMEM;
-    }
-    if (cache->remove_diacritics) folded = remove_diacritics(folded, cache->remove_diacritics);
-    cache->entries[code % UNICODE_CACHE_SIZE] = (struct unicode_char){
-        .code = code,
-        .folded = folded & 0x1fffff,
-        .category = utf8proc_category((utf8proc_int32_t)code) & 0x1f,
-        .is_diacritic = is_diacritic(code),
-    };
+    *out_folded = mode ? remove_diacritics(fold_case(code), mode) : fold_case(code);
+    *out_category = (enum unicode_category)utf8proc_category((utf8proc_int32_t)code);
     return SDB_OK;
 }
 
 #else
 
-sdb_status sdb__unicode_load(const sdb_allocator *allocator, struct unicode_cache *cache,
-                             uint32_t code)
+static sdb_status ask_library(uint32_t code, unsigned mode, uint32_t *out_folded,
+                              enum unicode_category *out_category)
 {
-    (void)allocator;
-    (void)cache;
+    (void)mode;
+    *out_folded = code;
+    *out_category = UNICODE_CN;
     return FAIL(SDB_INVALID,
                 "cannot tokenize U+%04X: sdb was built without utf8proc; use the ascii tokenizer",
                 code);
 }
 
 #endif
+
+sdb_status sdb__unicode_load(const sdb_allocator *allocator, struct unicode_cache *cache,
+                             uint32_t code)
+{
+    const unsigned mode = cache->remove_diacritics;
+    enum unicode_category category;
+    uint32_t folded;
+
+    if (cache->is_sqlite) {
+        folded = mode && is_diacritic(code) ? 0 : sdb__sqlite_fold(code, mode);
+        category = sdb__sqlite_category(code);
+    } else {
+        TRY(ask_library(code, mode, &folded, &category));
+    }
+    if (!cache->entries) {
+        cache->entries = sdb__mem_zalloc(allocator, UNICODE_CACHE_SIZE, sizeof *cache->entries);
+        if (!cache->entries) return SDB_NOMEM;
+    }
+    cache->entries[code % UNICODE_CACHE_SIZE] = (struct unicode_char){
+        .code = code,
+        .folded = folded & 0x1fffff,
+        .category = category & 0x1f,
+        .is_diacritic = is_diacritic(code),
+    };
+    return SDB_OK;
+}

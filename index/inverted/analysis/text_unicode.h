@@ -2,8 +2,9 @@
 /*
  * text_unicode.h: UTF-8 decoding, general categories and case folding for tokenizers.
  *
- * Character properties come from utf8proc. Folding is Unicode's simple case folding, optionally
- * followed by the removal of diacritics, which in FTS5's modes applies to Latin letters only.
+ * Character properties come from utf8proc, or from SQLite's fixed version of Unicode. Folding is
+ * Unicode's simple case folding, optionally followed by the removal of diacritics, which in FTS5's
+ * modes applies to Latin letters only.
  */
 #ifndef SDB_INDEX_INVERTED_ANALYSIS_TEXT_UNICODE_H
 #define SDB_INDEX_INVERTED_ANALYSIS_TEXT_UNICODE_H
@@ -40,9 +41,14 @@ struct unicode_cache {
     struct unicode_char *entries;
     /* 0: keep diacritics; 1: remove them from letters that have only one; 2: remove all */
     unsigned remove_diacritics;
+    bool is_sqlite; /* the properties are those of sqlite_unicode.c, and not utf8proc's */
 };
 
-/* Loads `code` into its slot. SDB_NOMEM; SDB_INVALID in a build without utf8proc. */
+/* The properties that SQLite gives a character above U+007F. Folding keeps a combining mark. */
+enum unicode_category sdb__sqlite_category(uint32_t code);
+uint32_t sdb__sqlite_fold(uint32_t code, unsigned remove_diacritics);
+
+/* Loads `code` into its slot. SDB_NOMEM; SDB_INVALID if it needs a missing utf8proc. */
 sdb_status sdb__unicode_load(const sdb_allocator *allocator, struct unicode_cache *cache,
                              uint32_t code);
 
@@ -87,6 +93,33 @@ static inline uint32_t unicode_decode(const uint8_t *text, uint32_t size, uint32
         (code | 1) == 0xffff)
         return UNICODE_REPLACEMENT;
     return code;
+}
+
+/*
+ * Decodes as SQLite does, which differs only for malformed text: a lead byte takes all continuation
+ * bytes that follow it, and one that stands alone is the character with its value.
+ */
+static inline uint32_t unicode_decode_leniently(const uint8_t *text, uint32_t size,
+                                                uint32_t *offset)
+{
+    uint32_t code = text[(*offset)++], bit = 0x20;
+
+    if (code < 0xc0) return code;
+    while (code & bit) bit >>= 1;
+    code &= bit ? bit - 1 : 0;
+    while (*offset < size && (text[*offset] & 0xc0) == 0x80)
+        code = code << 6 | (text[(*offset)++] & 0x3fu);
+    if (code < 0x80 || code > 0x1fffff || (code & ~0x7ffu) == 0xd800 || (code | 1) == 0xffff)
+        return UNICODE_REPLACEMENT;
+    return code;
+}
+
+/* Decodes by the rules that go with the properties of `cache`. */
+static inline uint32_t unicode_next(const struct unicode_cache *cache, const uint8_t *text,
+                                    uint32_t size, uint32_t *offset)
+{
+    return cache->is_sqlite ? unicode_decode_leniently(text, size, offset)
+                            : unicode_decode(text, size, offset);
 }
 
 /* Writes 1 to 4 bytes and returns their number. */

@@ -11,14 +11,17 @@ struct chain {
     const struct tokenizer_registry *registry;
 };
 
+typedef sdb_status (*constructor_fn)(const sdb_allocator *allocator, const char *const *options,
+                                     size_t count, struct tokenizer **out);
+
 static const struct {
     const char *name;
-    sdb_status (*create)(const sdb_allocator *, const char *const *, size_t, struct tokenizer **);
+    constructor_fn create, create_as_sqlite;
 } base_tokenizers[] = {
-    {"unicode61", sdb__tokenizer_unicode61},
-    {"ascii", sdb__tokenizer_ascii},
-    {"trigram", sdb__tokenizer_trigram},
-    {"english", sdb__tokenizer_english},
+    {"unicode61", sdb__tokenizer_unicode61, sdb__tokenizer_sqlite_unicode61},
+    {"ascii", sdb__tokenizer_ascii, sdb__tokenizer_ascii},
+    {"trigram", sdb__tokenizer_trigram, sdb__tokenizer_sqlite_trigram},
+    {"english", sdb__tokenizer_english, sdb__tokenizer_english},
 };
 
 bool sdb__tokenizer_is_builtin(const char *name)
@@ -91,7 +94,7 @@ static sdb_status create(const struct chain *chain, const char *const *words, si
         words = default_words;
         count = 1;
     }
-    if (chain->registry) {
+    if (chain->registry && chain->registry->create) {
         const struct tokenizer_registry *registry = chain->registry;
         sdb_status status =
             registry->create(registry->context, chain->allocator, words, count, out);
@@ -101,7 +104,11 @@ static sdb_status create(const struct chain *chain, const char *const *words, si
     for (size_t i = 0; i < sizeof base_tokenizers / sizeof *base_tokenizers; i++) {
         if (ascii_casecmp(words[0], base_tokenizers[i].name) != 0) continue;
         if (count % 2 == 0) return TOKENIZER_FAIL("option \"%s\" has no value", words[count - 1]);
-        return base_tokenizers[i].create(chain->allocator, words + 1, count - 1, out);
+        const constructor_fn construct = chain->registry && chain->registry->has_sqlite_unicode
+                                             ? base_tokenizers[i].create_as_sqlite
+                                             : base_tokenizers[i].create;
+
+        return construct(chain->allocator, words + 1, count - 1, out);
     }
     return create_wrapper(chain, words, count, depth, out);
 }

@@ -88,12 +88,13 @@ struct tokenizer {
 /*
  * Tokenizers that a program has registered. `create` is asked before the built-in names, for the
  * outer tokenizer and for each inner one. words[0] is the name. It returns SDB_NOTFOUND for a name
- * that it does not know.
+ * that it does not know. It may be NULL.
  */
 struct tokenizer_registry {
     sdb_status (*create)(void *context, const sdb_allocator *allocator, const char *const *words,
                          size_t count, struct tokenizer **out);
     void *context;
+    bool has_sqlite_unicode; /* unicode61 and trigram classify and fold exactly as SQLite does */
 };
 
 /*

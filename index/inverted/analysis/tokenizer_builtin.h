@@ -18,6 +18,12 @@ sdb_status sdb__tokenizer_trigram(const sdb_allocator *allocator, const char *co
                                   size_t count, struct tokenizer **out);
 sdb_status sdb__tokenizer_english(const sdb_allocator *allocator, const char *const *options,
                                   size_t count, struct tokenizer **out);
+/* The same with SQLite's character properties. */
+sdb_status sdb__tokenizer_sqlite_unicode61(const sdb_allocator *allocator,
+                                           const char *const *options, size_t count,
+                                           struct tokenizer **out);
+sdb_status sdb__tokenizer_sqlite_trigram(const sdb_allocator *allocator, const char *const *options,
+                                         size_t count, struct tokenizer **out);
 
 /* Wrappers. Each replaces *inner with a tokenizer that owns it; an error leaves it unchanged. */
 sdb_status sdb__tokenizer_wrap_porter(struct tokenizer **inner);

@@ -24,7 +24,7 @@ static inline sdb_status read_char(struct trigram_tokenizer *self, const uint8_t
 
         *start = *offset;
         if (*offset == size) break;
-        *code = unicode_decode(text, size, offset);
+        *code = unicode_next(&self->cache, text, size, offset);
         if (self->case_sensitive) continue;
         if (*code < 0x80) {
             *code = (uint32_t)ascii_to_lower((int)*code);
@@ -96,5 +96,14 @@ sdb_status sdb__tokenizer_trigram(const sdb_allocator *allocator, const char *co
     else
         self->base.pattern = case_sensitive ? TOKENIZER_PATTERN_GLOB : TOKENIZER_PATTERN_LIKE;
     *out = &self->base;
+    return SDB_OK;
+}
+
+sdb_status sdb__tokenizer_sqlite_trigram(const sdb_allocator *allocator, const char *const *options,
+                                         size_t count, struct tokenizer **out)
+{
+    TRY(sdb__tokenizer_trigram(allocator, options, count, out));
+    ((struct trigram_tokenizer *)*out)->cache.is_sqlite = true;
+    (*out)->drift = TOKENIZER_DRIFT_NONE;
     return SDB_OK;
 }

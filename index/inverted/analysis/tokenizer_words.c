@@ -92,8 +92,8 @@ static sdb_status continue_token(struct word_tokenizer *self, const uint8_t *tex
         struct unicode_char c;
 
         *next = *end;
-        TRY(unicode_lookup(self->base.allocator, &self->cache, unicode_decode(text, size, next),
-                           &c));
+        TRY(unicode_lookup(self->base.allocator, &self->cache,
+                           unicode_next(&self->cache, text, size, next), &c));
         if (!is_token_char(self, c) &&
             (!c.is_diacritic || *end == start || MUTANT(diacritic_splits_token)))
             return SDB_OK;
@@ -153,7 +153,7 @@ static sdb_status set_characters(struct word_tokenizer *self, const char *list, 
     uint32_t size = (uint32_t)strnlen(list, TEXT_INPUT_MAX);
 
     for (uint32_t offset = 0; offset < size;) {
-        uint32_t code = unicode_decode((const uint8_t *)list, size, &offset);
+        uint32_t code = unicode_next(&self->cache, (const uint8_t *)list, size, &offset);
         struct unicode_char c;
 
         if (code < 0x80) self->folded[code] = in_token ? (uint8_t)ascii_to_lower((int)code) : 0;
@@ -203,6 +203,9 @@ static sdb_status configure_unicode61(struct word_tokenizer *self, const char *c
         else if (!is_character_option(options[i]))
             return TOKENIZER_FAIL("unicode61 has no option \"%s\"", options[i]);
     }
+    /* SQLite has no such mode, and its tables cannot decompose other scripts. */
+    if (self->cache.remove_diacritics == DIACRITICS_ALL_SCRIPTS) self->cache.is_sqlite = false;
+    if (!self->cache.is_sqlite) self->base.drift = TOKENIZER_DRIFT_NON_ASCII;
     TRY(parse_categories(categories, &self->categories));
     for (int c = 1; c < 0x80; c++)
         if (self->categories >> sdb__unicode_ascii_category(c) & 1)
@@ -221,7 +224,7 @@ static sdb_status configure_ascii(struct word_tokenizer *self, const char *const
     return SDB_OK;
 }
 
-static sdb_status create_words(const sdb_allocator *allocator,
+static sdb_status create_words(const sdb_allocator *allocator, bool is_sqlite,
                                const struct tokenizer_methods *methods, const char *const *options,
                                size_t count, struct tokenizer **out)
 {
@@ -231,7 +234,8 @@ static sdb_status create_words(const sdb_allocator *allocator,
     if (!self) return SDB_NOMEM;
     memset(self, 0, offsetof(struct word_tokenizer, buffer));
     self->base = (struct tokenizer){.methods = methods, .allocator = allocator};
-    self->base.drift = methods == &ascii_methods ? TOKENIZER_DRIFT_NONE : TOKENIZER_DRIFT_NON_ASCII;
+    self->base.drift = TOKENIZER_DRIFT_NONE;
+    self->cache.is_sqlite = is_sqlite;
     status = methods == &ascii_methods ? configure_ascii(self, options, count)
                                        : configure_unicode61(self, options, count);
     for (size_t i = 0; i < count && status == SDB_OK; i += 2)
@@ -250,11 +254,18 @@ static sdb_status create_words(const sdb_allocator *allocator,
 sdb_status sdb__tokenizer_ascii(const sdb_allocator *allocator, const char *const *options,
                                 size_t count, struct tokenizer **out)
 {
-    return create_words(allocator, &ascii_methods, options, count, out);
+    return create_words(allocator, false, &ascii_methods, options, count, out);
 }
 
 sdb_status sdb__tokenizer_unicode61(const sdb_allocator *allocator, const char *const *options,
                                     size_t count, struct tokenizer **out)
 {
-    return create_words(allocator, &unicode61_methods, options, count, out);
+    return create_words(allocator, false, &unicode61_methods, options, count, out);
+}
+
+sdb_status sdb__tokenizer_sqlite_unicode61(const sdb_allocator *allocator,
+                                           const char *const *options, size_t count,
+                                           struct tokenizer **out)
+{
+    return create_words(allocator, true, &unicode61_methods, options, count, out);
 }

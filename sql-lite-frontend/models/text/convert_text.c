@@ -60,7 +60,7 @@ static sdb_status stage_document(void *context, const struct sqlite_row *row)
 
 /* ---- documents ---------------------------------------------------------------------------- */
 
-/* Appends an item in the syntax of the 'insert-tokens' command. */
+/* Appends an item in the syntax of the 'load-tokens' command. */
 static sdb_status add_token(struct text_copy *f, uint64_t column, sdb_slice term, uint64_t offset)
 {
     enum { OFFSET_ROOM = 16 };
@@ -118,7 +118,7 @@ static sdb_status bind_unindexed(void *context, const struct sqlite_row *row)
 
 static sdb_status insert_document(struct text_copy *f, int64_t rowid)
 {
-    static const char command[] = "insert-tokens";
+    static const char command[] = "load-tokens";
 
     TRY(sdb__convert_bind(f->c, f->insert, 1, value_text(command, sizeof command - 1)));
     TRY(sdb__convert_bind(f->c, f->insert, 2, value_int(rowid)));

@@ -19,7 +19,8 @@ size_t sdb__fts3_language_prefix(int32_t language, uint8_t out[FTS3_LANGUAGE_PRE
 /* `words` are the name and the arguments; none means `simple`. Each run reads *language. */
 SDB_MUST_USE sdb_status sdb__fts3_tokenizer(const sdb_allocator *allocator,
                                             const char *const *words, unsigned count,
-                                            const int32_t *language, struct tokenizer **out);
+                                            const int32_t *language, bool has_sqlite_unicode,
+                                            struct tokenizer **out);
 
 extern const struct method sdb__fts3tokenize_method;
 

@@ -27,7 +27,8 @@ static sdb_status create_from_arguments(struct instance *instance, struct arena 
         words[i] = argument_unquote(arena, instance->args[i]);
         if (!words[i]) return SDB_NOMEM;
     }
-    TRY(sdb__fts3_tokenizer(arena->allocator, words, instance->arg_count, &language, &tokenizer));
+    TRY(sdb__fts3_tokenizer(arena->allocator, words, instance->arg_count, &language, true,
+                            &tokenizer));
     instance->self = tokenizer;
     return SDB_OK;
 }

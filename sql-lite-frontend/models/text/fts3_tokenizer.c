@@ -90,7 +90,7 @@ static sdb_status create_delimited(const sdb_allocator *allocator, const char *d
 }
 
 static sdb_status create_fts3_unicode(struct arena *arena, const char *const *args, size_t count,
-                                      struct tokenizer **out)
+                                      bool has_sqlite_unicode, struct tokenizer **out)
 {
     const char **options = sdb__arena_alloc(arena, (2 * count + 1) * sizeof(char *));
 
@@ -103,11 +103,12 @@ static sdb_status create_fts3_unicode(struct arena *arena, const char *const *ar
         options[2 * i + 1] = args[i] + size + 1;
         if (!options[2 * i]) return SDB_NOMEM;
     }
-    return sdb__tokenizer_unicode61(arena->allocator, options, 2 * count, out);
+    return (has_sqlite_unicode ? sdb__tokenizer_sqlite_unicode61 : sdb__tokenizer_unicode61)(
+        arena->allocator, options, 2 * count, out);
 }
 
 static sdb_status create_fts3_inner(struct fts3_tokenizer *self, const char *const *words,
-                                    unsigned count)
+                                    unsigned count, bool has_sqlite_unicode)
 {
     static const char *const underscore[] = {"tokenchars", "_"};
     struct arena arena = {.allocator = self->base.allocator};
@@ -120,13 +121,14 @@ static sdb_status create_fts3_inner(struct fts3_tokenizer *self, const char *con
     if (self->stems) return sdb__tokenizer_ascii(arena.allocator, underscore, 2, &self->inner);
     if (ascii_casecmp(words[0], "unicode61") != 0)
         return FAIL(SDB_INVALID, "unknown tokenizer: %s", words[0]);
-    status = create_fts3_unicode(&arena, words + 1, count - 1, &self->inner);
+    status = create_fts3_unicode(&arena, words + 1, count - 1, has_sqlite_unicode, &self->inner);
     sdb__arena_done(&arena);
     return status;
 }
 
 sdb_status sdb__fts3_tokenizer(const sdb_allocator *allocator, const char *const *words,
-                               unsigned count, const int32_t *language, struct tokenizer **out)
+                               unsigned count, const int32_t *language, bool has_sqlite_unicode,
+                               struct tokenizer **out)
 {
     static const struct tokenizer_methods methods = {run_fts3_tokenizer, free_fts3_tokenizer};
     struct fts3_tokenizer *self = sdb__mem_zalloc(allocator, 1, sizeof *self);
@@ -135,7 +137,7 @@ sdb_status sdb__fts3_tokenizer(const sdb_allocator *allocator, const char *const
     if (!self) return SDB_NOMEM;
     self->base = (struct tokenizer){.methods = &methods, .allocator = allocator};
     self->language = language;
-    status = create_fts3_inner(self, words, count);
+    status = create_fts3_inner(self, words, count, has_sqlite_unicode);
     if (status != SDB_OK) {
         free_fts3_tokenizer(&self->base);
         return status;

@@ -28,6 +28,7 @@ struct fts5_registry {
     unsigned depth;                            /* of tokenizers that are creating each other */
     /* While an SQLite file is converted, an unknown tokenizer is replaced by one without tokens. */
     bool allows_placeholder, has_placeholder;
+    bool uses_utf8proc; /* so does the table whose tokenizer is being created (fts_unicode.c) */
 };
 
 /* ---- fts5_registry.c ---------------------------------------------------------------------- */
@@ -54,7 +55,7 @@ extern const struct fts5_tokenizer_api_v2 sdb__fts5_adapter_v2;
 
 /* sdb__tokenizer_parse with the connection's tokenizers. */
 SDB_MUST_USE sdb_status sdb__fts5_tokenizer(struct sdb_sql *sql, const char *spec,
-                                            struct tokenizer **out);
+                                            bool has_sqlite_unicode, struct tokenizer **out);
 
 /* ---- fts5_row_api.c ----------------------------------------------------------------------- */
 

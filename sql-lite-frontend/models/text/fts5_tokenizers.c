@@ -170,12 +170,18 @@ static sdb_status create_program_tokenizer(void *context, const sdb_allocator *a
 }
 
 /* As in FTS5, a program cannot replace the tokenizer of a table that names none. */
-sdb_status sdb__fts5_tokenizer(struct sdb_sql *sql, const char *spec, struct tokenizer **out)
+sdb_status sdb__fts5_tokenizer(struct sdb_sql *sql, const char *spec, bool has_sqlite_unicode,
+                               struct tokenizer **out)
 {
     struct tokenizer_lookup lookup = {sdb__fts5_registry(sql), NULL};
-    const struct tokenizer_registry own = {create_program_tokenizer, &lookup};
+    const struct tokenizer_registry own = {
+        lookup.registry && spec ? create_program_tokenizer : NULL, &lookup, has_sqlite_unicode};
 
-    return sdb__tokenizer_parse(sql->allocator, lookup.registry && spec ? &own : NULL, spec, out);
+    if (lookup.registry) lookup.registry->uses_utf8proc = !has_sqlite_unicode;
+    const sdb_status status = sdb__tokenizer_parse(sql->allocator, &own, spec, out);
+
+    if (lookup.registry) lookup.registry->uses_utf8proc = false;
+    return status;
 }
 
 /* ---- the index's tokenizers, called by a program ------------------------------------------ */
@@ -188,7 +194,8 @@ static int create_for_program(void *context, const char **args, int count, void 
     const size_t word_count = count > 0 ? (size_t)count + 1 : 1;
     const char **words = sdb__mem_zalloc(allocator, word_count, sizeof(char *));
     struct tokenizer_lookup lookup = {registry, words};
-    const struct tokenizer_registry own = {create_program_tokenizer, &lookup};
+    const struct tokenizer_registry own = {create_program_tokenizer, &lookup,
+                                           !registry->uses_utf8proc};
     struct tokenizer *tokenizer = NULL;
     sdb_status status = SDB_LIMIT;
 

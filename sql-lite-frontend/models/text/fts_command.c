@@ -2,14 +2,17 @@
 /*
  * fts_command.c: the commands of an fts5 table, INSERT INTO t(t, rank) VALUES('command', argument).
  *
- * 'insert-tokens' is sdb's own. It indexes a row from its tokens instead of its text, which is how
- * a contentless table is copied. Each indexed column is a list of items separated by spaces, in any
+ * 'load-tokens' is sdb's own. It indexes a row from its tokens instead of its text, which is how a
+ * contentless table is copied. Each indexed column is a list of items separated by spaces, in any
  * order. An item is a term in hexadecimal, optionally followed by ":" and its offset:
  *
- *     INSERT INTO t(t, rowid, body) VALUES('insert-tokens', 7, '62:1 61:0')    -- as for 'a b'
+ *     INSERT INTO t(t, rowid, body) VALUES('load-tokens', 7, '62:1 61:0')    -- as for 'a b'
  *
  * FTS3 has its argument in the command, as in 'merge=200,8'. There the list may also follow
- * 'insert-tokens=', with "@" and a column number after each item.
+ * 'load-tokens=', with "@" and a column number after each item.
+ *
+ * 'insert-tokens' is the same for the tokens of a table that uses utf8proc (fts_unicode.c), as in
+ * the dumps of releases up to 0.6.0. An empty table then uses utf8proc too.
  */
 #include <stdlib.h>
 
@@ -131,7 +134,7 @@ static sdb_status integrity_check(struct fts_table *table, struct method_change 
     return sdb__fts_verify(table, change->run, NULL, compares);
 }
 
-/* ---- insert-tokens ------------------------------------------------------------------------ */
+/* ---- load-tokens -------------------------------------------------------------------------- */
 
 struct token_item {
     const uint8_t *term;
@@ -189,7 +192,7 @@ static sdb_status add_tokens(struct fts_table *table, uint32_t column, const str
         if (at == end) break;
         items[count] = (struct token_item){.column = column, .offset = next_offset};
         if (!read_item(&table->config, &at, end, terms, &items[count]))
-            return FAIL(SDB_INVALID, "'insert-tokens': malformed token at byte %td of column %s",
+            return FAIL(SDB_INVALID, "malformed token at byte %td of column %s",
                         at - list->data, table->config.names[column]);
         terms += items[count].size;
         if (items[count].offset >= next_offset) next_offset = items[count].offset + 1;
@@ -207,7 +210,7 @@ static sdb_status begin_tokens(struct fts_table *table, struct method_change *ch
     struct inv_writer *writer;
 
     /* A conversion without the table's tokenizer stores the rows, and then their tokens. */
-    if (!registry || !registry->has_placeholder) TRY(refuse_stored(table, "insert-tokens"));
+    if (!registry || !registry->has_placeholder) TRY(refuse_stored(table, "load-tokens"));
     TRY(sdb__fts_require_rowid(table, change));
     TRY(sdb__fts_writer(table, &writer));
     table->generation++;
@@ -215,7 +218,7 @@ static sdb_status begin_tokens(struct fts_table *table, struct method_change *ch
     return sdb__inv_writer_begin(writer, change->rowid.i);
 }
 
-static sdb_status insert_tokens(struct fts_table *table, struct method_change *change)
+static sdb_status load_tokens(struct fts_table *table, struct method_change *change)
 {
     TRY(begin_tokens(table, change));
     for (uint32_t i = 0; i < table->config.column_count; i++) {
@@ -229,6 +232,13 @@ static sdb_status insert_tokens(struct fts_table *table, struct method_change *c
     TRY(sdb__inv_writer_end(table->writer));
     if (!table->config.contentless_unindexed) return SDB_OK;
     return sdb__fts_record_put(table, change->rowid.i, change->values);
+}
+
+static sdb_status insert_tokens(struct fts_table *table, struct method_change *change)
+{
+    TRY(refuse_stored(table, "insert-tokens"));
+    TRY(sdb__fts_unicode_use_utf8proc(table));
+    return load_tokens(table, change);
 }
 
 /* ---- dispatch ----------------------------------------------------------------------------- */
@@ -253,7 +263,9 @@ static sdb_status run_fts3_command(struct fts_table *table, struct method_change
     if (has_argument(command, "merge=", &rest) && rest.size &&
         strspn((const char *)rest.data, "0123456789,") == rest.size)
         return merge_pages(table, change, sdb__value_integer(&rest));
-    if (!has_argument(command, "insert-tokens=", &rest))
+    if (has_argument(command, "insert-tokens=", &rest))
+        TRY(sdb__fts_unicode_use_utf8proc(table));
+    else if (!has_argument(command, "load-tokens=", &rest))
         return FAIL(SDB_INVALID, "no such %s command: %s", table->instance->method->name, command);
     TRY(begin_tokens(table, change));
     TRY(add_tokens(table, 0, &rest));
@@ -271,6 +283,7 @@ sdb_status sdb__fts_command(struct fts_table *table, struct method_change *chang
         {"flush", flush, true},        {"insert-tokens", insert_tokens, true},
         {"merge", merge, false},       {"integrity-check", integrity_check, true},
         {"optimize", optimize, true},  {"rebuild", rebuild, true},
+        {"load-tokens", load_tokens, true},
     };
     const bool is_fts3 = table->config.fts3_version;
     struct value text;

@@ -140,6 +140,7 @@ static sdb_status prepare(struct fts_match *match)
     struct fts_table *table = match->table;
     size_t size;
 
+    TRY(sdb__fts_unicode_read(table, instance_txn(table->instance, match->run)));
     TRY(parse_descriptor(match));
     if (!match->query) return SDB_OK;
     size = (match->query->phrase_count + 1) * sizeof *match->phrase_documents;

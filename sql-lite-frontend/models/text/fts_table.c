@@ -100,7 +100,9 @@ static sdb_status set_up(struct fts_table *table, bool is_new)
         table->fields[i] = &table->row[i];
         table->numbers[i] = (uint16_t)i;
     }
+    table->has_sqlite_unicode = !instance->method->is_index;
     if (is_new) TRY(sdb__fts_tokenizer(table, &tokenizer));
+    if (is_new) TRY(sdb__fts_unicode_use_sqlite(table));
     return declare_columns(table);
 }
 
@@ -158,9 +160,11 @@ sdb_status sdb__fts_tokenizer(struct fts_table *table, struct tokenizer **out)
 
     if (!table->tokenizer && config->fts3_version)
         TRY(sdb__fts3_tokenizer(table->instance->allocator, config->tokenizer_words,
-                                config->tokenizer_word_count, &table->language, &table->tokenizer));
+                                config->tokenizer_word_count, &table->language,
+                                table->has_sqlite_unicode, &table->tokenizer));
     if (!table->tokenizer)
-        TRY(sdb__fts5_tokenizer(table->instance->sql, config->tokenize, &table->tokenizer));
+        TRY(sdb__fts5_tokenizer(table->instance->sql, config->tokenize, table->has_sqlite_unicode,
+                                &table->tokenizer));
     *out = table->tokenizer;
     return SDB_OK;
 }

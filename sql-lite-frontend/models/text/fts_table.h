@@ -28,6 +28,7 @@ struct fts_table {
     uint32_t tag;                /* tells its query values from those of other tables */
     int32_t language;            /* of the text that FTS4's tokenizer is given next */
     struct tokenizer *tokenizer; /* see sdb__fts_tokenizer */
+    bool has_sqlite_unicode;     /* of the tokenizer (fts_unicode.c) */
     struct fts_match *matches;   /* the queries in use, newest first */
     uint64_t generation;         /* raised by every write and rollback */
 
@@ -227,11 +228,20 @@ SDB_MUST_USE sdb_status sdb__fts_setting_next(struct fts_table *table, sdb_txn *
 /* After a write that may have deleted terms. Fails if 'secure-delete' is set but impossible. */
 SDB_MUST_USE sdb_status sdb__fts_apply_secure_delete(struct fts_table *table);
 
+/* ---- fts_unicode.c ------------------------------------------------------------------------ */
+
+/* Sets has_sqlite_unicode from the file. If that changes it, the tokenizer is created again. */
+SDB_MUST_USE sdb_status sdb__fts_unicode_read(struct fts_table *table, sdb_txn *txn);
+/* Gives SQLite's character properties to a table without documents. */
+SDB_MUST_USE sdb_status sdb__fts_unicode_use_sqlite(struct fts_table *table);
+/* Gives it utf8proc's, to take the tokens of an older table. A table with documents is left. */
+SDB_MUST_USE sdb_status sdb__fts_unicode_use_utf8proc(struct fts_table *table);
+
 /* ---- fts_vocab.c -------------------------------------------------------------------------- */
 
 extern const struct method sdb__fts5vocab_method, sdb__fts5_instances_method,
     sdb__fts5_documents_method, sdb__fts5_config_method, sdb__fts5_sizes_method,
-    sdb__fts5_blocks_method, sdb__fts4aux_method;
+    sdb__fts5_blocks_method, sdb__fts5_unicode_method, sdb__fts4aux_method;
 
 /* ---- fts_shadow.c, convert_fts3.c, convert_fts5.c ------------------------------------------ */
 

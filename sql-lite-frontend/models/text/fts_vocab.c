@@ -11,6 +11,7 @@
  *   FROM fts5_sizes(t [, schema])            id, sz: with the tokens of each column, as varints
  *   FROM fts5_blocks(t [, schema])           id, block, term: the index in SQLite's format
  *   FROM fts5_config(t [, schema])           k, v: the stored settings
+ *   FROM fts5_unicode(t [, schema])          version: '6.1' as in SQLite, or NULL for utf8proc's
  *
  * The functions need no CREATE, so a read-only connection can copy a table with them. The index
  * always has positions, but as in FTS5 the views show only what the table's `detail` would keep.
@@ -26,7 +27,7 @@
 #include "sql-lite-frontend/plan/cost.h"
 
 enum view_kind { VIEW_ROW, VIEW_COL, VIEW_INSTANCE, VIEW_AUX, VIEW_DOCUMENTS, VIEW_SIZES,
-                 VIEW_BLOCKS, VIEW_CONFIG };
+                 VIEW_BLOCKS, VIEW_CONFIG, VIEW_UNICODE };
 enum { VIEW_COLUMNS_MAX = 6, DOCUMENTS_PER_CHECK = 4096 };
 
 #define TERM_ROWS 10000.0 /* the planner's guess */
@@ -134,6 +135,7 @@ static sdb_status declare_view(struct instance *instance, struct view *view)
         return DECLARE(VIEW_INSTANCE, 4, "term, doc, col, \"offset\"");
     if (instance->method == &sdb__fts5_documents_method) return DECLARE(VIEW_DOCUMENTS, 1, "id");
     if (instance->method == &sdb__fts5_config_method) return DECLARE(VIEW_CONFIG, 2, "k, v");
+    if (instance->method == &sdb__fts5_unicode_method) return DECLARE(VIEW_UNICODE, 1, "version");
     if (instance->method == &sdb__fts5_sizes_method)
         return DECLARE(VIEW_SIZES, 2, "id INTEGER, sz BLOB");
     if (instance->method == &sdb__fts5_blocks_method)
@@ -295,7 +297,7 @@ static sdb_status start(struct instance *instance, const struct method_scan *sca
     *c = (struct cursor){.view = instance->self, .run = scan->run, .needed = scan->needed,
                          .arena.allocator = instance->allocator, .range = FTS_ALL_ROWS};
     TRY(open_source(c, instance, scan->path));
-    if (c->view->kind == VIEW_CONFIG) return SDB_OK;
+    if (c->view->kind >= VIEW_CONFIG) return SDB_OK;
     TRY(sdb__fts_reader(c->source->self, instance_txn(c->source, c->run), &c->reader));
     return c->view->kind > VIEW_AUX ? open_documents(c, scan->path) : open_terms(c, scan->path);
 }
@@ -489,6 +491,16 @@ static sdb_status next_segment_block(struct cursor *c)
     return SDB_OK;
 }
 
+static sdb_status next_unicode(struct cursor *c)
+{
+    struct fts_table *table = c->source->self;
+
+    if (c->rowid) return SDB_END;
+    TRY(sdb__fts_unicode_read(table, instance_txn(c->source, c->run)));
+    c->row[0] = table->has_sqlite_unicode ? value_text("6.1", strlen("6.1")) : value_null();
+    return SDB_OK;
+}
+
 static sdb_status next_row(struct cursor *c)
 {
     switch (c->view->kind) {
@@ -499,6 +511,7 @@ static sdb_status next_row(struct cursor *c)
     case VIEW_DOCUMENTS:
     case VIEW_SIZES: return next_sizes(c);
     case VIEW_BLOCKS: return c->rowid ? next_segment_block(c) : next_totals(c);
+    case VIEW_UNICODE: return next_unicode(c);
     default:
         return sdb__fts_setting_next(c->source->self, instance_txn(c->source, c->run), &c->arena,
                                      &c->next, &c->row[0], &c->row[1]);
@@ -539,4 +552,5 @@ const struct method sdb__fts5_documents_method = VIEW_METHOD("fts5_documents", t
 const struct method sdb__fts5_config_method = VIEW_METHOD("fts5_config", true);
 const struct method sdb__fts5_sizes_method = VIEW_METHOD("fts5_sizes", true);
 const struct method sdb__fts5_blocks_method = VIEW_METHOD("fts5_blocks", true);
+const struct method sdb__fts5_unicode_method = VIEW_METHOD("fts5_unicode", true);
 const struct method sdb__fts4aux_method = VIEW_METHOD("fts4aux", false);

@@ -76,8 +76,11 @@ static sdb_status list_token(void *context, const struct text_token *token)
 static sdb_status tokenize_row(struct fts_table *table, const struct value *values,
                                text_token_fn emit, struct feed *feed)
 {
+    const struct instance *instance = table->instance;
     struct tokenizer *tokenizer;
 
+    TRY(sdb__fts_unicode_read(table, feed->writer ? instance->txn
+                                                  : instance_txn(instance, feed->run)));
     TRY(sdb__fts_tokenizer(table, &tokenizer));
     if (table->config.language)
         table->language = fts_language_of(&values[table->config.column_count]);
@@ -176,7 +179,8 @@ sdb_status sdb__fts_clear(struct instance *instance)
     TRY(sdb__fts_writer_to_clear(table, &writer));
     table->generation++;
     table->knows_highest = false;
-    return sdb__inv_writer_clear(writer);
+    TRY(sdb__inv_writer_clear(writer));
+    return sdb__fts_unicode_use_sqlite(table);
 }
 
 sdb_status sdb__fts_index_write(struct instance *instance, struct method_change *change)

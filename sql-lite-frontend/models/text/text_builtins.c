@@ -12,7 +12,7 @@ const struct sql_feature sdb__feature_text = {
     .methods = FEATURE_METHODS(&sdb__fts5_method, &sdb__fts5vocab_method, &sdb__fts5_config_method,
         &sdb__fts5_documents_method, &sdb__fts5_instances_method, &sdb__fts5_sizes_method,
         &sdb__fts5_blocks_method, &sdb__fulltext_method, &sdb__fts3_method, &sdb__fts4_method,
-        &sdb__fts4aux_method, &sdb__fts3tokenize_method),
+        &sdb__fts4aux_method, &sdb__fts3tokenize_method, &sdb__fts5_unicode_method),
     .functions = sdb__fts5_functions,
     .find_table = sdb__fts_find_shadow,
     .add_shadows = sdb__fts_add_shadows,

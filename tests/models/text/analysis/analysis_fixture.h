@@ -101,7 +101,7 @@ static inline sdb_status synonym_create(void *context, const sdb_allocator *allo
 /* As new_tokenizer, with "synonyms" registered. */
 static inline struct tokenizer *new_registered_tokenizer(const char *spec)
 {
-    struct tokenizer_registry registry = {synonym_create, NULL};
+    struct tokenizer_registry registry = {.create = synonym_create};
     struct tokenizer *tokenizer = NULL;
 
     ASSERT_OK(sdb__tokenizer_parse(&sdb__mem_default, &registry, spec, &tokenizer));

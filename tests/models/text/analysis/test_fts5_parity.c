@@ -79,14 +79,15 @@ static int append_their_token(void *buffer, int flags, const char *text, int siz
     return SQLITE_OK;
 }
 
-static void pair_open(struct tokenizer_pair *pair, const char **words)
+static void pair_open(struct tokenizer_pair *pair, const char **words, bool has_sqlite_unicode)
 {
+    const struct tokenizer_registry registry = {.has_sqlite_unicode = has_sqlite_unicode};
     void *context = NULL;
     int count = 0;
 
     *pair = (struct tokenizer_pair){0};
     while (words[count]) count++;
-    ASSERT_OK(sdb__tokenizer_new(&sdb__mem_default, NULL, words, (size_t)count, &pair->ours));
+    ASSERT_OK(sdb__tokenizer_new(&sdb__mem_default, &registry, words, (size_t)count, &pair->ours));
     ck_assert_int_eq(fts5->xFindTokenizer(fts5, words[0], &context, &pair->methods), SQLITE_OK);
     ck_assert_int_eq(pair->methods.xCreate(context, words + 1, count - 1, &pair->theirs),
                      SQLITE_OK);
@@ -158,7 +159,7 @@ START_TEST(tokenizers_split_and_fold_as_in_fts5)
     for (size_t s = 0; s < COUNT_OF(specs); s++) {
         struct tokenizer_pair pair;
 
-        pair_open(&pair, specs[s]);
+        pair_open(&pair, specs[s], _i);
         for (unsigned round = suite_count(1000, 50000); round--;) {
             text.size = 0;
             for (unsigned n = random_below(24); n--;) {
@@ -170,6 +171,66 @@ START_TEST(tokenizers_split_and_fold_as_in_fts5)
         }
         pair_close(&pair);
     }
+    sdb__buffer_done(&sdb__mem_default, &text);
+}
+END_TEST
+
+/* Before 3.54, SQLite took the ideographs, Hangul and private characters for unassigned. */
+static bool has_changed_in_fts5(uint32_t code)
+{
+    return (code > 0x3400 && code < 0x4db5) || (code > 0x4e00 && code < 0x9fcc) ||
+           (code > 0xac00 && code < 0xd7a3) || (code > 0xe000 && code < 0xf8ff) ||
+           (code > 0x20000 && code < 0x2b81d) || (code > 0xf0000 && code < 0xffffd);
+}
+
+/* Each category is in another subset of the five lists. Planes 3 to 13 are only sampled. */
+START_TEST(every_character_has_the_properties_that_fts5_gives_it)
+{
+    static const char *options[][2] = {
+        {"remove_diacritics", "0"}, {"remove_diacritics", "1"}, {"remove_diacritics", "2"},
+        {"categories", "Lu Lt Lo Mc Nd No Pd Pe Pf Sm Sk Zs Zp Cf Co"},
+        {"categories", "Ll Lt Mn Mc Nl No Ps Pe Po Sm So Zs Cc Cf"},
+        {"categories", "Lm Lo Mn Mc Pc Pd Ps Pe Sc Sk So Zs Cs Co"},
+        {"categories", "Me Nd Nl No Pc Pd Ps Pe Zl Zp Cc Cf Cs Co"},
+        {"categories", "Pi Pf Po Sm Sc Sk So Zs Zl Zp Cc Cf Cs Co"}};
+    struct buffer text = {0};
+
+    for (size_t i = 0; i < COUNT_OF(options); i++) {
+        struct tokenizer_pair pair;
+
+        pair_open(&pair, (const char *[]){"unicode61", options[i][0], options[i][1], "separators",
+                                          " ", NULL}, true);
+        for (uint32_t code = 0x80; code <= 0x10ffff;
+             code += code < 0x30000 || code >> 12 == 0xe0 ? 1 : 64) {
+            uint8_t bytes[4];
+
+            if (*options[i][0] == 'c' && has_changed_in_fts5(code)) continue;
+            append_bytes(&text, bytes, unicode_encode(bytes, code));
+            append_text(&text, " ");
+            if (text.size < 200) continue;
+            pair_compare(&pair, &text);
+            text.size = 0;
+        }
+        pair_close(&pair);
+    }
+    sdb__buffer_done(&sdb__mem_default, &text);
+}
+END_TEST
+
+START_TEST(malformed_text_has_the_tokens_of_fts5)
+{
+    static const char *const pieces[] = {"a", " ", "\xaa", "\xb5 ", "\xc3", "\xe9", "\xf0",
+                                         "\xfb", "\xff", "\xc1\x81", "\xed\xa0\x80"};
+    struct tokenizer_pair pair;
+    struct buffer text = {0};
+
+    pair_open(&pair, (const char *[]){"unicode61", NULL}, true);
+    for (unsigned round = suite_count(5000, 500000); round--;) {
+        text.size = 0;
+        for (unsigned n = random_below(4); n--;) append_text(&text, PICK(pieces));
+        pair_compare(&pair, &text);
+    }
+    pair_close(&pair);
     sdb__buffer_done(&sdb__mem_default, &text);
 }
 END_TEST
@@ -189,7 +250,7 @@ START_TEST(porter_gives_the_stems_of_fts5)
     struct tokenizer_pair pair;
     struct buffer text = {0};
 
-    pair_open(&pair, (const char *[]){"porter", "ascii", NULL});
+    pair_open(&pair, (const char *[]){"porter", "ascii", NULL}, false);
     for (unsigned round = suite_count(100000, 5000000); round--;) {
         text.size = 0;
         for (unsigned n = 1 + random_below(5); n--;) append_text(&text, PICK(parts));
@@ -541,7 +602,9 @@ int main(void)
     cases = tcase_create("parity");
     tcase_set_timeout(cases, 600);
     tcase_add_checked_fixture(cases, open_sqlite, close_sqlite);
-    tcase_add_test(cases, tokenizers_split_and_fold_as_in_fts5);
+    tcase_add_loop_test(cases, tokenizers_split_and_fold_as_in_fts5, 0, 2);
+    tcase_add_test(cases, every_character_has_the_properties_that_fts5_gives_it);
+    tcase_add_test(cases, malformed_text_has_the_tokens_of_fts5);
     tcase_add_test(cases, porter_gives_the_stems_of_fts5);
     tcase_add_loop_test(cases, queries_find_the_same_rows_or_fail_with_the_same_message, 0, 3);
     tcase_add_test(cases, highlights_and_snippets_are_those_of_fts5);
