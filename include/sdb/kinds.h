@@ -142,7 +142,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_kinds_dump(sdb_sql *sql, const char *schema,
 
 /*
  * Verifies what sdb_check cannot: the records of each kind, and that indexes with an access method
- * or with results that may drift agree with their rows. Drift is a warning (sdb_sql_on_warning).
+ * or with results that may drift agree with their rows. Drift counts as a problem.
  * `skipped` learns of tables that need a function or tokenizer which the connection lacks.
  * SDB_CORRUPT: `problem` was called.
  */

@@ -43,7 +43,14 @@ static sdb_status create_staging(struct table_reload *r)
     sdb__text_add(&text, STAGING_TABLE " ");
     sdb__text_add(&text, skip_table_name(r->saved->entry.text + strlen(head)));
     TRY(sdb__text_keep(&text, &r->s->arena, &r->staging.text));
-    return sdb_sql_exec_sqlite(r->sql, r->staging.text, NULL, NULL);
+    if (!table->spec->is_engine) return sdb_sql_exec_sqlite(r->sql, r->staging.text, NULL, NULL);
+    /* Like a dump, the copy must take a definition that only an earlier release accepted. */
+    TRY(sdb_sql_exec_sqlite(r->sql, "PRAGMA loading_dump = ON; BEGIN", NULL, NULL));
+    const sdb_status status = sdb_sql_exec_sqlite(r->sql, r->staging.text, NULL, NULL);
+
+    if (status == SDB_OK) return sdb_sql_exec_sqlite(r->sql, "COMMIT", NULL, NULL);
+    ASIDE(sdb_sql_exec_sqlite(r->sql, "ROLLBACK", NULL, NULL));
+    return status;
 }
 
 /* An empty table has only its header, without which the damaged one does not open. */

@@ -10,10 +10,13 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/legacy/ddl/dump_dates.h"
+#include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/schema/session_calls.h"
 
 sdb_status sdb__ddl_write_entry(struct sdb_stmt *stmt, int database, const struct entry *entry)
 {
+    if (dump_is_loading(stmt->sql)) TRY(sdb__dump_allow_dates(stmt, database, entry));
     return sdb__schema_write_logged(stmt->sql->databases[database].db, stmt->run.txns[database],
                                     stmt->sql->schema, database, entry);
 }

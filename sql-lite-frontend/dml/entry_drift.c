@@ -11,12 +11,17 @@
  * therefore has a *locator* for each entry, from the row's key to the entry's. The tag alone is the
  * marker which says that none is missing. Emptying the index removes it, and a write adds it again.
  * Connections can disagree on what drifts, so each maintains the locators if it finds the marker.
+ * An index that reads the time zone has them too, since another zone moves every entry far.
  */
 #include "sql-lite-frontend/dml/entry_drift.h"
+
+#include <stdio.h>
+#include <sdb/hook.h>
 
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
+#include "engine/text/warning_list.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_features.h"
 
@@ -51,7 +56,8 @@ void sdb__drift_plan_writer(struct writer *w, unsigned index_count)
     for (const struct index *i = w->table->indexes; i; i = i->next, at++) {
         const unsigned parts =
             i->where || i->has_expressions ? sdb__index_drift(w->planner->run->sql, i) : 0;
-        const bool seeks_locators = index_may_have_locators(i) && sdb__index_both_may_drift(i);
+        const bool seeks_locators =
+            index_may_have_locators(i) && (i->reads_zone || sdb__index_both_may_drift(i));
 
         if ((parts || seeks_locators) && !w->drifts)
             w->drifts = sdb__plan_alloc(w->planner, index_count, sizeof *w->drifts);
@@ -161,6 +167,15 @@ static sdb_status start_search(struct search *s, sdb_slice computed)
     return SDB_OK;
 }
 
+static void warn_of_long_search(const struct search *s)
+{
+    char message[WARNING_BYTES];
+
+    (void)snprintf(message, sizeof message, "index %.200s has drifted, which slows updates and "
+                   "deletes; run REINDEX", s->index->name);
+    sdb_sql_warn(s->w->eval.run->sql, message);
+}
+
 static sdb_status search_outward(struct search *s, uint64_t steps_max)
 {
     struct run *run = s->w->eval.run;
@@ -169,7 +184,7 @@ static sdb_status search_outward(struct search *s, uint64_t steps_max)
     for (uint64_t steps = 0; steps < steps_max && !(s->sides[0].is_done && s->sides[1].is_done);
          steps++) {
         TRY(run_check(run));
-        if (steps == FAR_STEPS) sdb__drift_warn(run->sql, "index", s->index->name);
+        if (steps == FAR_STEPS) warn_of_long_search(s);
         for (struct side *side = s->sides; side < s->sides + 2; side++) {
             const sdb_status status = side->is_done ? SDB_NOTFOUND : examine(s, side);
 
@@ -288,7 +303,7 @@ static sdb_status ensure_locators(struct writer *w, const struct index *index, u
     struct buffer both = {0};
 
     TRY(has_marker(w, index, out_has));
-    if (*out_has || drift != DRIFT_BOTH) return SDB_OK;
+    if (*out_has || (drift != DRIFT_BOTH && !index->reads_zone)) return SDB_OK;
     TRY(sdb__txn_need_feature(writer_txn(w), FEATURE_SQL_RECORDED_RESULTS));
     *out_has = true;
     TRY(sdb__txn_claim(writer_txn(w), w->table->keyspace));
@@ -414,8 +429,7 @@ sdb_status sdb__drift_judge_index(struct writer *w, const struct index *index,
     uint64_t checksum = 0;
 
     assert(drift->parts);
-    if (w->eval.run->sql->drift_check == DRIFT_CHECK_SILENT &&
-        sdb__index_calls_program(w->eval.run->sql, index))
+    if (!index->reads_zone && sdb__index_calls_program(w->eval.run->sql, index))
         return FAIL(SDB_CORRUPT, "row missing from index %s: a function of the program has changed "
                     "its results; run REINDEX", index->name);
     if (drift->parts & DRIFT_FILTER) {
@@ -424,6 +438,5 @@ sdb_status sdb__drift_judge_index(struct writer *w, const struct index *index,
         TRY(for_each_entry(w, index, add_to_hashes, &checksum));
         if (checksum != drift->checksum) return fail_as_unmatched(index);
     }
-    sdb__drift_warn(w->eval.run->sql, "index", index->name);
-    return SDB_OK;
+    return sdb__drift_fail_index(index);
 }

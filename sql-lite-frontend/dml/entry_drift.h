@@ -35,7 +35,7 @@ void sdb__drift_expect_entry(const struct writer *w, const struct index *index,
                              struct index_drift *drift);
 /* SDB_CORRUPT: the index has locators, but not one for each entry. */
 SDB_MUST_USE sdb_status sdb__drift_check_locators(struct writer *w, const struct index *index);
-/* After a check has found a difference: warns if that is drift, and else returns SDB_CORRUPT. */
+/* After a check has found a difference: fails, and says whether that is drift or damage. */
 SDB_MUST_USE sdb_status sdb__drift_judge_index(struct writer *w, const struct index *index,
                                                const struct index_drift *drift);
 

@@ -93,8 +93,7 @@ static sdb_status compare_with_query(sdb_stmt *host, const struct table *view,
     if (stored == computed.entries && !has_other_rows) return SDB_OK;
     if (!query->drift || !allows_drift || (has_other_rows && !(query->drift & DRIFT_FILTER)))
         return fail_as_different();
-    sdb__drift_warn(host->sql, "materialized view", view->name);
-    return SDB_OK;
+    return sdb__drift_fail("materialized view", view->name, "run REINDEX");
 }
 
 static sdb_status check_entries(sdb_stmt *host, const struct table *view, bool compares)

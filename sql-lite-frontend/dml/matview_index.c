@@ -401,7 +401,7 @@ sdb_status sdb__matview_indexer_check(struct matview_indexer *x)
         if (status != SDB_OK || (is_recorded && stored != recorded) ||
             (stored != computed && !plan->may_drift))
             return FAIL(SDB_CORRUPT, "index %s differs from its rows; run REINDEX", index->name);
-        if (stored != computed) sdb__drift_warn(x->eval.run->sql, "index", index->name);
+        if (stored != computed) return sdb__drift_fail_index(index);
     }
     return SDB_OK;
 }

@@ -80,7 +80,7 @@ static sdb_status run_quick_check(struct kind_scope *scope, const struct table *
 
     scope->sql->drift_check = (uint8_t)drift;
     status = run_on_name(scope->sql, "PRAGMA main.quick_check=", table->name, report_lines, check);
-    scope->sql->drift_check = DRIFT_CHECK_SILENT;
+    scope->sql->drift_check = DRIFT_CHECK_ALL;
     if (status == SDB_CORRUPT) REPORT(check, "%s", sdb_errmsg());
     if (status != SDB_INVALID) return status == SDB_CORRUPT ? SDB_OK : status;
     (void)snprintf(check->message, PROBLEM_BYTES, "only the %s of table %s were checked: %s",
@@ -108,7 +108,7 @@ static sdb_status check_methods(struct kind_scope *scope, const struct table *ta
         check->skipped(check->context, check->message);
     }
     if (!*missing && (has_method || table->materialization))
-        return run_quick_check(scope, table, DRIFT_CHECK_WARNS, "pages");
+        return run_quick_check(scope, table, DRIFT_CHECK_ALL, "pages");
     TRY(check_table_chunks(scope, table));
     return may_drift && !*missing
                ? run_quick_check(scope, table, DRIFT_CHECK_ONLY, "pages and large values") : SDB_OK;

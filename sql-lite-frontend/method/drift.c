@@ -2,11 +2,10 @@
 /* drift.c: see drift.h. Each function declares its own trait, as `drifts_from`. */
 #include "sql-lite-frontend/method/drift.h"
 
-#include <stdio.h>
-#include <sdb/hook.h>
+#include <string.h>
 
 #include "engine/base/ascii.h"
-#include "engine/text/warning_list.h"
+#include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/func/analytics/standard_functions.h"
@@ -126,17 +125,21 @@ bool sdb__index_both_may_drift(const struct index *index)
     return false;
 }
 
-void sdb__drift_warn(struct sdb_sql *sql, const char *kind, const char *name)
+bool sdb__call_reads_clock(const struct sdb_sql *sql, const struct expr *x)
 {
-    sdb__drift_advise(sql, kind, name, "run REINDEX");
+    const struct function *f = x->kind == EXPR_CALL ? called_function(sql, x) : NULL;
+
+    return f && !f->is_user_defined && f->purity == PURE_IN_RUN &&
+           (f->most == 0 || strcmp(f->name, "age") == 0);
 }
 
-void sdb__drift_advise(struct sdb_sql *sql, const char *kind, const char *name, const char *remedy)
+sdb_status sdb__drift_fail(const char *kind, const char *name, const char *remedy)
 {
-    char message[WARNING_BYTES];
+    return FAIL(SDB_CORRUPT, "%s %.200s has drifted: it holds results of functions that this build "
+                "computes differently; %s", kind, name, remedy);
+}
 
-    if (sql->running_checks && sql->drift_check == DRIFT_CHECK_SILENT) return;
-    (void)snprintf(message, sizeof message, "%s %.200s has drifted: it holds results of functions "
-                   "that this build computes differently; %s", kind, name, remedy);
-    sdb_sql_warn(sql, message);
+sdb_status sdb__drift_fail_index(const struct index *index)
+{
+    return index->reads_zone ? SDB_OK : sdb__drift_fail("index", index->name, "run REINDEX");
 }

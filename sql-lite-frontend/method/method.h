@@ -400,7 +400,7 @@ SDB_MUST_USE sdb_status sdb__method_read_keys(struct instance *instance, struct 
 typedef sdb_status (*method_entry_fn)(void *context, int64_t rowid);
 /*
  * For the check of an index that may drift, has `entry_count` entries, and differs from its rows.
- * Warns of drift if entries and rows match one to one, and otherwise returns SDB_CORRUPT. With
+ * Reports drift if entries and rows match one to one, and otherwise damage (SDB_CORRUPT). With
  * DRIFT_FILTER, a row need not have an entry.
  */
 SDB_MUST_USE sdb_status sdb__method_judge_index(struct instance *instance, struct run *run,

@@ -175,6 +175,6 @@ sdb_status sdb__method_judge_index(struct instance *instance, struct run *run, u
     if (status != SDB_END) return status;
     if (found != entry_count || (found != rows && !(instance->drift & DRIFT_FILTER)))
         return FAIL(SDB_CORRUPT, "index %s does not have one entry for each row", instance->name);
-    sdb__drift_warn(instance->sql, "index", instance->name);
-    return SDB_OK;
+    return sdb__drift_fail_index(
+        sdb__schema_index(run->schema, instance->database, instance->name));
 }

@@ -163,7 +163,7 @@ bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *in
         return false;
     if (!index) return true;
     if (!index->spec && !may_use_keys(f, i)) return false;
-    if (index->state != INDEX_READY) return false;
+    if (!index_is_readable(index)) return false;
     where = index->where ? sdb__from_over(f, source, index->where) : NULL;
     return !source->not_indexed && (!index->where || (where && sdb__from_says(f, i, where)));
 }

@@ -39,12 +39,13 @@ static inline sdb_slice entry_row_key(sdb_slice key, sdb_slice value)
 }
 
 /*
- * A partial index on expressions can also have *locators*, which give the key of a row's entry
- * (dml/entry_drift.c). Their keys begin with the byte ff, so they follow all entries.
+ * An index on expressions that is partial or reads the time zone can also have *locators*, which
+ * give the key of a row's entry (dml/entry_drift.c). They begin with ff, and so follow all entries.
  */
 static inline bool index_may_have_locators(const struct index *index)
 {
-    return index->where && index->has_expressions && !index->spec && !index_has_labels(index);
+    return (index->where || index->reads_zone) && index->has_expressions && !index->spec &&
+           !index_has_labels(index);
 }
 
 /* The upper bound of an index's entries, or NULL for none. `index` may be NULL. */

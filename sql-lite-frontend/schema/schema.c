@@ -2,6 +2,7 @@
 /* schema.c: the entries of the schema, read and written. define.c makes tables of their texts. */
 #include "engine/sync/stack.h"
 #include "index/kv/core/txn_features.h"
+#include "sql-lite-frontend/legacy/schema/impure_dates.h"
 #include "sql-lite-frontend/legacy/schema/outdated.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
@@ -22,7 +23,7 @@ enum {
     FIELD_KIND, FIELD_NAME, FIELD_TABLE, FIELD_KEYSPACE, FIELD_TEXT,
     /* Integers. Most entries end before them. */
     FIELD_SEMANTICS, FIELD_DUPLICATES, FIELD_BUILTINS, FIELD_NOCASE, FIELD_TIME_KEYS,
-    FIELD_EQUAL_KEYS, FIELDS
+    FIELD_EQUAL_KEYS, FIELD_PURE_DATES, FIELDS
 };
 
 static sdb_slice key_of(uint32_t id, uint32_t *room)
@@ -55,7 +56,8 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
         [FIELD_SEMANTICS] = version, [FIELD_DUPLICATES] = made->is_flagged,
         [FIELD_BUILTINS] = builtins, [FIELD_TIME_KEYS] = entry->has_time_mark,
         [FIELD_NOCASE] = !made->is_nocase_unchecked && entry_names_nocase(entry),
-        [FIELD_EQUAL_KEYS] = made->has_equal_keys};
+        [FIELD_EQUAL_KEYS] = made->has_equal_keys,
+        [FIELD_PURE_DATES] = made->has_pure_dates && sdb__entry_calls_date(entry)};
     unsigned count = FIELDS;
     struct value values[FIELDS];
     struct buffer record = {0};
@@ -112,7 +114,7 @@ static bool has_types(const struct value fields[FIELDS])
 static sdb_status read_fields(sdb_slice key, sdb_slice value, uint32_t *out_id,
                               struct value fields[FIELDS])
 {
-    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10};
+    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11};
     const struct value missing[FIELDS] = {{.type = VALUE_NULL}};
     struct value *at[FIELDS];
 
@@ -159,6 +161,7 @@ static void read_marks(const struct value fields[FIELDS], const struct made *bef
     made->semantics = (int)sdb__value_integer(&fields[FIELD_SEMANTICS]);
     made->is_flagged = sdb__value_integer(&fields[FIELD_DUPLICATES]);
     made->has_equal_keys = sdb__value_integer(&fields[FIELD_EQUAL_KEYS]);
+    made->has_pure_dates = sdb__value_integer(&fields[FIELD_PURE_DATES]);
     made->entry.has_time_mark = sdb__value_integer(&fields[FIELD_TIME_KEYS]);
     if (before && before->semantics == made->semantics)
         made->has_old_results = before->has_old_results;
@@ -223,6 +226,7 @@ static sdb_status inherit_marks(sdb_db *db, sdb_txn *txn, struct made *made)
     TRY(read_fields(key, value, &entry.id, fields));
     status = keep_entry(&arena, fields, &made->entry);
     if (status == SDB_OK) read_marks(fields, NULL, made);
+    if (status == SDB_OK && !sdb__entry_calls_date(&made->entry)) made->has_pure_dates = true;
     entry.has_time_mark = made->entry.has_time_mark;
     made->entry = entry;
     sdb__arena_done(&arena);
@@ -231,7 +235,7 @@ static sdb_status inherit_marks(sdb_db *db, sdb_txn *txn, struct made *made)
 
 sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry)
 {
-    struct made made = {.entry = *entry};
+    struct made made = {.entry = *entry, .has_pure_dates = true};
 
     TRY(inherit_marks(db, txn, &made));
     return sdb__schema_write(db, txn, &made);

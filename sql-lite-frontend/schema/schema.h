@@ -106,7 +106,6 @@ static inline bool parts_have_labels(const struct part *parts, unsigned count)
 enum { ROWID = -1, EXPRESSION = -2, REFERENCE_MOST = 32 };
 enum origin { ORIGIN_CREATED, ORIGIN_UNIQUE, ORIGIN_PRIMARY };
 
-/* The planner reads only a READY index. */
 enum index_state {
     INDEX_READY,
     INDEX_STALE,      /* awaits a migration (legacy/schema/outdated.h); writers leave it alone */
@@ -126,6 +125,7 @@ struct index {
     uint32_t id;
     struct expr *where;       /* of a partial one */
     bool has_expressions;     /* some of its parts are */
+    bool reads_zone;          /* it may depend on the time zone (legacy/schema/impure_dates.h) */
     const char *text;         /* NULL: of a constraint */
     sdb_keyspace *keyspace;
     uint64_t rows;            /* about */
@@ -135,6 +135,12 @@ struct index {
     unsigned column_count;
     bool is_connected;
 };
+
+/* Whether a query may read it. */
+static inline bool index_is_readable(const struct index *index)
+{
+    return index->state == INDEX_READY && !index->reads_zone;
+}
 
 static inline bool index_has_labels(const struct index *index)
 {

@@ -20,6 +20,7 @@ struct made {
     int semantics;                       /* its stored version, 0, or SEMANTICS_INVALID */
     bool is_flagged;                     /* an index has duplicates, or a table failed values */
     bool has_equal_keys;                 /* its primary key stays exact, to hold them */
+    bool has_pure_dates;                 /* its date functions are guarded (impure_dates.h) */
     bool has_old_results;                /* these three make it outdated (outdated.h) */
     bool is_nocase_unchecked, is_time_unchecked;
     uint8_t needs_program;               /* NEW_NAMES that it calls, and is older than */

@@ -49,6 +49,7 @@ static const struct {
     {"no such table: ", "; a foreign key of"},
     {"no such table: ", "; no table-valued function"},
     {"no such table: ", "; sdb does not support"},
+    {"non-deterministic use of ", "; "},
     {"row value misused", "; a single value"},
     {"table ", "; only a top-level UPDATE"},
     {"too many columns on ", "; the limit is"},

@@ -334,7 +334,8 @@ START_TEST(indexes_of_expressions_find_what_they_say)
           "SDB_INVALID: non-deterministic functions prohibited in index expressions; index \"r\" "
           "calls one");
     GIVES("CREATE INDEX r ON t(datetime('now', a))",
-          "SDB_INVALID: non-deterministic use of a date or time function in index \"r\"");
+          "SDB_INVALID: non-deterministic use of datetime() in an index; index \"r\" must not "
+          "depend on the current time");
     GIVES("ALTER TABLE t DROP COLUMN d",
           "SDB_INVALID: index \"j\" uses the name \"d\"; drop it first and recreate it afterwards");
 }

@@ -75,15 +75,21 @@ function inWebAssembly(file, use) {
   }
 }
 
+// Returns what the native check reports, which may be drift but no damage.
 function requireSound(file) {
   const rows = native(file, 'SELECT count(*) FROM place NOT INDEXED');
-  equal(native(file, [...COUNTS, 'PRAGMA integrity_check'].join(';')),
-    [...COUNTS.map(() => rows), 'ok'].join('\n'));
+  const requireNoDamage = lines => {
+    for (const line of lines) match(line, /^ok$|has drifted/);
+  };
+  equal(native(file, COUNTS.join(';')), COUNTS.map(() => rows).join('\n'));
   inWebAssembly(file, db => {
     for (const sql of COUNTS) equal(String(scalar(db, sql)), rows, sql);
-    equal(db.pragma('integrity_check', { simple: true }), 'ok');
+    requireNoDamage(db.prepare('PRAGMA integrity_check').pluck().all());
   });
-  return native('check', file);
+  const report = native(file, 'PRAGMA integrity_check');
+  requireNoDamage(report.split('\n'));
+  equal(spawnSync(process.env.SDB, ['check', file]).status, report === 'ok' ? 0 : 1);
+  return report;
 }
 
 test('a file with every kind of index stays sound while the builds take turns', () => {
@@ -93,7 +99,7 @@ test('a file with every kind of index stays sound while the builds take turns', 
     if (round % 2) inWebAssembly(file, db => db.exec(writes(round)));
     else native(file, writes(round));
     const report = requireSound(file);
-    if (round) match(report, /index cosine has drifted/);
+    if (round) match(report, /has drifted/);
   }
   native(file, 'REINDEX');
   doesNotMatch(requireSound(file), /drifted/);

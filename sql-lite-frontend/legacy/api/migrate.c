@@ -31,7 +31,6 @@
 #include "sql-lite-frontend/legacy/api/migrate_keys.h"
 #include "sql-lite-frontend/legacy/ddl/compare_stored.h"
 #include "sql-lite-frontend/legacy/schema/outdated.h"
-#include "sql-lite-frontend/method/drift.h"
 
 enum stage { STAGE_KEYS, STAGE_COLUMNS, STAGE_INDEXES, STAGE_VIEWS, STAGE_END };
 enum { LOCK_WAIT_MS = 5000 };
@@ -120,12 +119,6 @@ static sdb_status store_as_current(const sdb_stmt *host, struct made made, bool 
     return store_entry(host, made.index->table, &made);
 }
 
-/* The check of an index method would take a corrected result for drift. */
-static bool is_always_rebuilt(const struct sdb_sql *sql, const struct index *index)
-{
-    return index && index->spec && sdb__index_drift(sql, index);
-}
-
 static sdb_status migrate_columns(sdb_stmt *host, const struct made *made)
 {
     const struct table *table = made->table;
@@ -151,7 +144,7 @@ static sdb_status migrate_index(const struct migration *m, sdb_stmt *host, const
     if (compared != SDB_OK && compared != SDB_CORRUPT)
         return sdb__status_add(compared, "cannot rebuild index \"%s\"", index->name);
     TRY(store_as_current(host, *made, m->allows_equal));
-    if (compared == SDB_OK && !is_always_rebuilt(m->sql, index)) return SDB_OK;
+    if (compared == SDB_OK) return SDB_OK;
     return sdb__ddl_reindex(m->sql, index);
 }
 
@@ -192,7 +185,7 @@ static sdb_status collect_if_equal(const struct migration *m, sdb_stmt *host,
     struct sdb_sql *sql = m->sql;
 
     if (made->state == DROPPED || !made_is_outdated(made) || made->is_flagged ||
-        !needs_step(m, host->run.schema, made) || is_always_rebuilt(sql, made->index))
+        !needs_step(m, host->run.schema, made))
         return SDB_OK;
     const struct table *table = table_of_entry(made);
     const struct table *outer = sdb__hidden_work_begin(sql, table, !sdb__use_may_read(sql, table));

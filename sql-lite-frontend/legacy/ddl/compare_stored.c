@@ -8,7 +8,6 @@
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/legacy/resolve/current_values.h"
 #include "sql-lite-frontend/legacy/schema/outdated.h"
-#include "sql-lite-frontend/method/drift.h"
 #include "sql-lite-frontend/method/instance.h"
 
 /* A method's check reports an expression that cannot be planned as damage. */
@@ -66,8 +65,7 @@ static bool may_differ_by_program(const struct run *run, const struct index *ind
 
     return made->semantics != SEMANTICS_INVALID && !made->is_time_unchecked &&
            !made->is_nocase_unchecked && !made->is_flagged &&
-           ((run->sql->has_read_zone && sdb__index_drift(run->sql, index)) ||
-            only_changes_case(index));
+           (index->reads_zone || only_changes_case(index));
 }
 
 static void toggle_exact_like(struct run *run)
@@ -82,7 +80,6 @@ sdb_status sdb__stored_compare(struct run *run, const struct table *table,
     const bool was_migrating = run->sql->is_migrating;
 
     run->sql->is_migrating = true;
-    run->sql->has_read_zone = false;
     sdb_status status = compare_once(run, table, index);
 
     if (status == SDB_CORRUPT && index && may_differ_by_program(run, index)) status = SDB_OK;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/legacy/schema/impure_dates.h"
 #include "sql-lite-frontend/schema/time_keys.h"
 
 static bool part_is_nocase(const struct table *table, const struct part *part)
@@ -114,6 +115,7 @@ static void set_index_state(const struct schema *schema, struct made *made)
                                                  made->semantics == SEMANTICS_INVALID);
     made->is_time_unchecked &= sdb__key_has_time(table, index);
     made->is_nocase_unchecked &= sdb__key_has_nocase(table, index);
+    index->reads_zone = !made->has_pure_dates && sdb__index_may_read_zone(index);
     const bool follows_table =
         (table->is_stale && !table->is_view && index_may_use_generated(index)) ||
         (owner->is_nocase_unchecked && !owner->has_equal_keys && sdb__key_has_nocase(table, index));

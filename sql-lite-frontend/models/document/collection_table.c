@@ -83,10 +83,11 @@ static sdb_status check(struct instance *instance, struct run *run, struct metho
     TRY(sdb__collection_use(instance, run));
     TRY(sdb__collection_check(c, &drifted));
     for (unsigned i = 0; i < c->catalog->count; i++) {
-        if (!(drifted >> i & 1)) continue;
+        /* The cells of an arc have a margin for its rounding, so a search misses nothing. */
+        if (!(drifted >> i & 1) || !c->catalog->indexes[i]->has_drifting_filter) continue;
         (void)snprintf(name, sizeof name, "%.*s of collection %s",
                        SLICE_ARGS(c->catalog->indexes[i]->name), instance->name);
-        sdb__drift_advise(run->sql, "index", name, "drop it and create it again");
+        return sdb__drift_fail("index", name, "drop it and create it again");
     }
     return SDB_OK;
 }

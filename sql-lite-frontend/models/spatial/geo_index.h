@@ -78,7 +78,7 @@ SDB_MUST_USE sdb_status sdb__geo_index_unmark_all(const struct instance *instanc
 /* SDB_CORRUPT: the index has marks, but not for each entry. */
 SDB_MUST_USE sdb_status sdb__geo_index_check_marks(const struct instance *instance,
                                                    struct run *run);
-/* After a check has found a difference: warns if that is drift, and else returns SDB_CORRUPT. */
+/* After a check has found a difference: fails, and says whether that is drift or damage. */
 SDB_MUST_USE sdb_status sdb__geo_index_judge(struct instance *instance, struct run *run);
 
 /*

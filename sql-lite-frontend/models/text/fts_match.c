@@ -135,11 +135,27 @@ static sdb_status parse_descriptor(struct fts_match *match)
 
 /* ---- matches ------------------------------------------------------------------------------ */
 
+/* Even in a scan, MATCH looks each row up in the index. */
+static sdb_status require_readable_index(const struct fts_match *match)
+{
+    const struct instance *instance = match->table->instance;
+    const struct index *index =
+        instance->method->is_index
+            ? sdb__schema_index(match->run->schema, instance->database, instance->name) : NULL;
+
+    if (!index || index_is_readable(index)) return SDB_OK;
+    return FAIL(SDB_INVALID, "full-text index \"%s\" could miss rows, because %s", index->name,
+                index->reads_zone ? "it may depend on the time zone; drop it and create it again "
+                                    "without 'localtime' and 'utc'"
+                                  : "it has data of an earlier release; run REINDEX");
+}
+
 static sdb_status prepare(struct fts_match *match)
 {
     struct fts_table *table = match->table;
     size_t size;
 
+    TRY(require_readable_index(match));
     TRY(sdb__fts_unicode_read(table, instance_txn(table->instance, match->run)));
     TRY(parse_descriptor(match));
     if (!match->query) return SDB_OK;

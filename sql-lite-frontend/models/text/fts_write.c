@@ -468,9 +468,8 @@ static sdb_status judge_tokens(struct fts_table *table, struct run *run, struct 
     if (feed.checksum.sum != summary.checksum)
         return FAIL(SDB_CORRUPT, "the full-text index of %s does not match its content",
                     instance->name);
-    if (rows) sdb__drift_warn(run->sql, "index", instance->name);
-    else sdb__drift_advise(run->sql, "table", instance->name, "run its 'rebuild' command");
-    return SDB_OK;
+    return rows ? sdb__drift_fail("index", instance->name, "run REINDEX")
+                : sdb__drift_fail("table", instance->name, "run its 'rebuild' command");
 }
 
 sdb_status sdb__fts_verify(struct fts_table *table, struct run *run, struct method_rows *rows,

@@ -39,10 +39,20 @@ void count_drift_warning(void *context, const char *message)
     drift_warnings++;
 }
 
-static void ignore_problem(void *context, const char *message)
+struct findings {
+    int drifted, damaged;
+};
+
+static bool tells_of_drift(const char *message)
 {
-    (void)context;
-    (void)message;
+    return strstr(message, "has drifted") || strstr(message, "has changed its results");
+}
+
+static void count_problem(void *context, const char *message)
+{
+    struct findings *found = context;
+
+    *(tells_of_drift(message) ? &found->drifted : &found->damaged) += 1;
 }
 
 static void refuse_omission(void *context, const char *message)
@@ -53,12 +63,25 @@ static void refuse_omission(void *context, const char *message)
 
 int check_for_drift(sdb_sql *connection)
 {
-    drift_warnings = 0;
-    sdb_sql_on_warning(connection, count_drift_warning, NULL);
-    const sdb_status status = sdb_kinds_check(connection, ignore_problem, refuse_omission, NULL);
+    struct findings found = {0};
+    const sdb_status status = sdb_kinds_check(connection, count_problem, refuse_omission, &found);
 
-    ck_assert_msg(status == SDB_OK || status == SDB_CORRUPT, "%s", sdb_errmsg());
-    return status == SDB_OK ? (int)drift_warnings : -1;
+    ck_assert_int_eq(status, found.drifted || found.damaged ? SDB_CORRUPT : SDB_OK);
+    return found.damaged ? -1 : found.drifted;
+}
+
+void require_no_damage(sdb_sql *connection, const char *pragma)
+{
+    sdb_stmt *lines;
+
+    OK(sdb_stmt_prepare(connection, pragma, SDB_SQL_WHOLE, &lines, NULL));
+    OK(sdb_stmt_step(lines));
+    do {
+        const char *line = sdb_stmt_text(lines, 0).data;
+
+        ck_assert_msg(strcmp(line, "ok") == 0 || tells_of_drift(line), "%s", line);
+    } while (sdb_stmt_step(lines) == SDB_OK);
+    sdb_stmt_free(lines);
 }
 
 unsigned drift_below(size_t limit)

@@ -22,6 +22,8 @@ extern unsigned drift_warnings;
 void count_drift_warning(void *context, const char *message);
 /* Checks as `sdb check` does. Returns the number of drifted indexes and views, or -1 for damage. */
 int check_for_drift(sdb_sql *connection);
+/* Runs PRAGMA quick_check or integrity_check, which may report only drift. */
+void require_no_damage(sdb_sql *connection, const char *pragma);
 /* Deletes past SQL, to leave an index or view without the records that release 0.5.0 lacked. */
 void delete_records(sdb_db *db, sdb_keyspace *keyspace, const char *prefix);
 

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_index_drift.c: B-tree indexes on functions that another build computes differently. */
-#include <stdlib.h>
-#include <time.h>
 #include <sdb/function.h>
 #include <sdb/hook.h>
 
@@ -70,7 +68,7 @@ START_TEST(every_build_removes_the_entries_of_the_others)
         drift_build = (enum build)drift_below(BUILDS);
         write_pattern(sql, writes[drift_below(COUNT(writes))]);
         GIVES(text, "0|0.0");
-        GIVES("PRAGMA quick_check", "ok");
+        require_no_damage(sql, "PRAGMA quick_check");
     }
     DO("DELETE FROM t WHERE id >= 0");
     ck_assert_uint_eq(count_entries(), 0);
@@ -100,20 +98,6 @@ START_TEST(an_entry_is_found_although_its_key_and_its_filter_have_drifted)
 }
 END_TEST
 
-START_TEST(the_local_time_zone_may_drift)
-{
-    ck_assert_int_eq(setenv("TZ", "AAA-2", 1), 0);
-    tzset();
-    DO(tables[0]);
-    DO(FILL("9", "value * 3600") "; CREATE INDEX i ON t(datetime(x, 'unixepoch', 'localtime'))");
-    ck_assert_int_eq(setenv("TZ", "BBB-3", 1), 0);
-    tzset();
-    DO("DELETE FROM t WHERE id % 2");
-    GIVES("SELECT sum(x) / 3600 FROM t INDEXED BY i; PRAGMA integrity_check", "20;ok");
-    ck_assert_int_eq(check_for_drift(sql), 1);
-}
-END_TEST
-
 START_TEST(a_check_for_drift_judges_no_constraint)
 {
     drift_build = BUILD_EXACT;
@@ -134,7 +118,7 @@ START_TEST(a_search_jumps_over_equal_results)
     for (drift_build = BUILD_BIT_ABOVE; drift_build < BUILDS; drift_build++)
         write_pattern(sql, "DELETE FROM t WHERE id IN (15##0, 15##1)");
     ck_assert_uint_eq(drift_warnings, 0);
-    GIVES("PRAGMA quick_check", "ok");
+    require_no_damage(sql, "PRAGMA quick_check");
     drift_build = BUILD_EXACT;
     DO("DELETE FROM t; " FILL("30000", "value / 30000.0"));
     drift_build = BUILD_NEGATED;
@@ -165,8 +149,7 @@ START_TEST(a_check_tells_drift_from_damage)
     ck_assert_int_eq(check_for_drift(sql), 0);
     drift_build = BUILD_BIT_ABOVE;
     ck_assert_int_eq(check_for_drift(sql), 1);
-    GIVES("PRAGMA integrity_check", "ok");
-    ck_assert_uint_eq(drift_warnings, 1);
+    ck_assert_ptr_nonnull(strstr(sql_rows(sql, "PRAGMA integrity_check"), "index i has drifted"));
     put_entry((sdb_slice){entry, size}, true);
     ck_assert_int_eq(check_for_drift(sql), -1);
     put_entry((sdb_slice){damaged[_i], size}, false);
@@ -277,8 +260,9 @@ END_TEST
 START_TEST(an_update_recomputes_generated_values_that_read_the_clock)
 {
     drift_build = BUILD_EXACT;
-    DO("CREATE TABLE t(n, a AS (cos(0 * julianday('now'))), b AS (julianday()), c AS (cos(0 * b)),"
-       "d AS (cos(0 * length(current_timestamp)))); INSERT INTO t VALUES (0)");
+    DO("PRAGMA loading_dump = ON; BEGIN;"
+       "CREATE TABLE t(n, a AS (cos(0 * julianday('now'))), b AS (julianday()), c AS (cos(0 * b)),"
+       "d AS (cos(0 * length(current_timestamp)))); COMMIT; INSERT INTO t VALUES (0)");
     drift_build = BUILD_NEGATED;
     DO("UPDATE t SET n = 1");
     GIVES("SELECT a, c, d FROM t", "-1.0|-1.0|-1.0");
@@ -317,7 +301,6 @@ int main(void)
                         COUNT(tables) * COUNT(indexes));
     tcase_add_loop_test(cases, an_entry_is_found_although_its_key_and_its_filter_have_drifted, 0,
                         2);
-    tcase_add_test(cases, the_local_time_zone_may_drift);
     tcase_add_test(cases, a_check_for_drift_judges_no_constraint);
     tcase_add_test(cases, a_search_jumps_over_equal_results);
     tcase_add_loop_test(cases, a_check_tells_drift_from_damage, 0, 2);

@@ -93,13 +93,20 @@ static void create_with(const char *before, const char *tokenizer, const char *a
     DO(text);
 }
 
+/* Up to release 0.6.0, an FTS table took its character properties from utf8proc. */
+static void use_old_tokens(void)
+{
+    delete_records(db, sdb__schema_table(sql->schema, DATABASE_MAIN, "t")->keyspace,
+                   "\x10unicode");
+}
+
 START_TEST(reindex_settles_a_fulltext_index)
 {
     create_with("CREATE TABLE t(id INTEGER PRIMARY KEY, a); INSERT INTO t VALUES " TEXTS ";"
                 "CREATE INDEX i ON t USING fulltext(a) WITH (tokenize = '", tokenizers[_i], "')");
     use_libraries(true);
     DO("DELETE FROM t WHERE id = 1");
-    GIVES("PRAGMA integrity_check", "ok");
+    ck_assert_ptr_nonnull(strstr(sql_rows(sql, "PRAGMA integrity_check"), "index i has drifted"));
     ck_assert_int_eq(check_for_drift(sql), 1);
     DO("REINDEX");
     ck_assert_int_eq(check_for_drift(sql), 0);
@@ -113,20 +120,32 @@ START_TEST(rebuild_settles_a_fulltext_table)
         create_with("CREATE VIRTUAL TABLE t USING fts4(a, tokenize = ", "unicode61", ")");
     else
         create_with("CREATE VIRTUAL TABLE t USING fts5(a, tokenize = '", tokenizers[_i], "')");
+    use_old_tokens();
     DO("INSERT INTO t(rowid, a) VALUES " TEXTS);
     use_libraries(true);
     ck_assert_int_eq(check_for_drift(sql), 1);
-    DO("DELETE FROM t WHERE rowid = 1; INSERT INTO t(t) VALUES ('integrity-check')");
-    ck_assert_int_eq(drift_warnings, 2);
+    DO("DELETE FROM t WHERE rowid = 1");
+    BALKS("INSERT INTO t(t) VALUES ('integrity-check')", "table t has drifted");
     DO("INSERT INTO t(t) VALUES ('rebuild')");
     ck_assert_int_eq(check_for_drift(sql), 0);
+}
+END_TEST
+
+START_TEST(the_tokens_of_a_new_fts_table_do_not_drift)
+{
+    create_with("CREATE VIRTUAL TABLE t USING fts5(a, tokenize = '", _i ? "trigram" : "porter",
+                "'); INSERT INTO t(rowid, a) VALUES " TEXTS);
+    use_libraries(true);
+    GIVES("PRAGMA integrity_check; SELECT rowid FROM t('\"\u0436 cats\"')", "ok;2");
 }
 END_TEST
 
 START_TEST(rebuild_removes_the_tokens_that_the_delete_command_did_not_name)
 {
     create_with("CREATE TABLE c(a); CREATE VIRTUAL TABLE t USING fts5(a, content = c, tokenize = '",
-                tokenizers[_i], "'); INSERT INTO t(rowid, a) VALUES " TEXTS);
+                tokenizers[_i], "')");
+    use_old_tokens();
+    DO("INSERT INTO t(rowid, a) VALUES " TEXTS);
     use_libraries(true);
     DO("INSERT INTO t(t, rowid, a) SELECT 'delete', * FROM (VALUES " TEXTS ")");
     GIVES("SELECT count(*) > 0 FROM fts5_instances('t')", "1");
@@ -196,7 +215,7 @@ START_TEST(the_box_of_a_long_line_may_drift)
     use_libraries(!_i);
     DO("DELETE FROM t WHERE rowid = 1");
     GIVES("SELECT rowid FROM t INDEXED BY i WHERE ST_Intersects(g, ST_Point(1, 40))", "2");
-    ck_assert_int_eq(check_for_drift(sql), 1);
+    ck_assert_int_eq(check_for_drift(sql), 0); /* its margin covers the last bit */
     DO("REINDEX");
     ck_assert_int_eq(check_for_drift(sql), 0);
 }
@@ -213,7 +232,7 @@ START_TEST(many_equal_boxes_may_drift)
     DO("BEGIN; DELETE FROM t WHERE rowid % 3 = 0; DELETE FROM t WHERE rowid % 3 = 1; COMMIT");
     GIVES("SELECT count(*), min(rowid % 3) FROM t INDEXED BY i "
           "WHERE ST_Intersects(g, ST_Point(1, 40))", "4000|2");
-    ck_assert_int_eq(check_for_drift(sql), 1);
+    ck_assert_int_eq(check_for_drift(sql), 0);
 }
 END_TEST
 
@@ -228,7 +247,9 @@ START_TEST(the_cells_of_a_long_line_may_drift)
        "INSERT INTO c(doc) VALUES ('{\"_id\": 1, " LINE "}'), ('{\"_id\": 2, " LINE "}')");
     use_libraries(!_i);
     DO("DELETE FROM c WHERE id = 1");
-    ck_assert_int_eq(check_for_drift(sql), 1);
+    ck_assert_int_eq(check_for_drift(sql), 0);
+    GIVES("SELECT id FROM c('{\"g\": {\"$geoIntersects\": {\"$geometry\": "
+          "{\"type\": \"Point\", \"coordinates\": [1, 40]}}}}')", "2");
     DO("UPDATE c SET doc = replace(doc, '[1,', '[2,')");
     ck_assert_int_eq(check_for_drift(sql), 0);
 }
@@ -300,13 +321,15 @@ static void use_local_zone(const char *rule)
 START_TEST(a_time_zone_may_change_under_a_fulltext_index)
 {
     use_local_zone("AAA-1");
-    DO("CREATE TABLE t(at, a);"
-       "CREATE INDEX i ON t USING fulltext(a) WHERE time(at, 'localtime') = '11:00:00';"
+    DO("PRAGMA loading_dump = ON; BEGIN; CREATE TABLE t(at, a);"
+       "CREATE INDEX i ON t USING fulltext(a) WHERE time(at, 'localtime') = '11:00:00'; COMMIT;"
        "INSERT INTO t SELECT '2026-07-01 ' || column1 || ':00', 'word' "
        "FROM (VALUES ('09'), ('09'), ('10'), ('10'))");
     use_local_zone("BBB-2");
     DO("DELETE FROM t WHERE rowid % 2");
-    ck_assert_int_eq(check_for_drift(sql), 1);
+    BALKS("SELECT rowid FROM t WHERE a MATCH 'word' AND time(at, 'localtime') = '11:00:00'",
+          "may depend on the time zone");
+    ck_assert_int_eq(check_for_drift(sql), 0);
     DO("REINDEX");
     ck_assert_int_eq(check_for_drift(sql), 0);
 }
@@ -357,6 +380,7 @@ int main(void)
     tcase_add_checked_fixture(cases, open_memory, close_memory);
 #if defined HAVE_STEMMER && defined HAVE_UTF8PROC
     tcase_add_loop_test(cases, reindex_settles_a_fulltext_index, 0, COUNT(tokenizers));
+    tcase_add_loop_test(cases, the_tokens_of_a_new_fts_table_do_not_drift, 0, 2);
     tcase_add_loop_test(cases, rebuild_settles_a_fulltext_table, 0, COUNT(tokenizers) + 1);
     tcase_add_loop_test(cases, rebuild_removes_the_tokens_that_the_delete_command_did_not_name, 0,
                         COUNT(tokenizers));

@@ -76,7 +76,7 @@ START_TEST(every_build_removes_the_entries_of_the_others)
         drift_build = (enum build)drift_below(BUILDS);
         write_pattern(sql, writes[drift_below(COUNT(writes))]);
         if (step % 8) continue;
-        GIVES("PRAGMA integrity_check", "ok");
+        require_no_damage(sql, "PRAGMA integrity_check");
         ck_assert_int_le(count_found(_i),
                          strtol(sql_rows(sql, "SELECT count(*) FROM t"), NULL, 10));
     }

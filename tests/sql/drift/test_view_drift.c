@@ -87,7 +87,7 @@ START_TEST(every_build_removes_the_rows_of_the_others)
     if (_i >= (int)COUNT(views)) delete_recorded_inputs();
     for (unsigned step = 0; step < suite_count(80, 3000); step++) {
         drift_build = (enum build)drift_below(BUILDS);
-        GIVES("PRAGMA quick_check", "ok");
+        require_no_damage(sql, "PRAGMA quick_check");
         write_pattern(sql, writes[drift_below(COUNT(writes))]);
         DO(views[number][2]);
     }

@@ -168,8 +168,9 @@ static void set_zone(const char *zone)
 START_TEST(results_of_another_time_zone_stay)
 {
     set_zone("JST-9");
-    DO("CREATE TABLE t(at TEXT, m TEXT, g AS (date(at, m)) STORED);"
-       "CREATE UNIQUE INDEX i ON t(date(at, 'localtime')); INSERT INTO t VALUES"
+    DO("PRAGMA loading_dump = ON; BEGIN;"
+       "CREATE TABLE t(at TEXT, m TEXT, g AS (date(at, m)) STORED);"
+       "CREATE UNIQUE INDEX i ON t(date(at, 'localtime')); COMMIT; INSERT INTO t VALUES"
        "('2024-01-01 20:00', 'localtime'), ('2024-01-01 10:00', 'localtime')");
     raise_version();
     set_zone("UTC0");
