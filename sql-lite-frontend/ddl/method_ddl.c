@@ -7,7 +7,9 @@
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/method_ddl.h"
 #include "sql-lite-frontend/dml/method_write.h"
+#include "sql-lite-frontend/legacy/schema/impure_dates.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
 
 /* ---- CREATE ------------------------------------------------------------------------------- */
 
@@ -70,6 +72,16 @@ static sdb_status fill_index(struct run *run, struct method_ref *ref, struct ope
     return status;
 }
 
+/* A query reads the keys for fill_index. Only a writer refuses the clock and the time zone. */
+static sdb_status check_dates(struct sdb_stmt *stmt, const struct index *index)
+{
+    const struct table *table = index->table;
+
+    if (!sdb__entry_calls_date(&sdb__lookup_entry(stmt->sql->schema, table, index)->entry))
+        return SDB_OK;
+    return sdb__ddl_pass(stmt, STATEMENT_VERIFY, index->name, table->database, table->name);
+}
+
 static sdb_status open_new(struct sdb_stmt *stmt, struct method_ref *ref, unsigned extra_keyspaces)
 {
     struct opened *o;
@@ -78,6 +90,7 @@ static sdb_status open_new(struct sdb_stmt *stmt, struct method_ref *ref, unsign
     TRY(create_keyspaces(stmt, ref->table->database,
                          ref->index ? ref->index->keyspace : ref->table->keyspace,
                          extra_keyspaces));
+    if (ref->index) TRY(check_dates(stmt, ref->index));
     TRY(sdb__instance_get(stmt->sql, ref, true, &o));
     status = sdb__instance_begin_write(o, instance_txn(&o->instance, &stmt->run));
     if (status == SDB_OK && ref->index) status = fill_index(&stmt->run, ref, o);

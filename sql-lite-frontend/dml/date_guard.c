@@ -22,32 +22,37 @@ struct guarded_date {
     unsigned times_end; /* the arguments before this one end with the time values */
 };
 
-/* What the arguments make the function read, or NULL. */
-static const char *outside_input(const struct guarded_date *f, const struct value *const *args,
-                                 unsigned count)
+static bool reads_clock(const struct guarded_date *f, const struct value *const *args,
+                        unsigned count)
 {
-    if (count < f->times_end) return "the current time";
+    if (count < f->times_end) return true;
     for (unsigned i = f->inner->drifts_from ? f->times_end - 1 : 0; i < f->times_end; i++)
-        if (sdb__date_is_now(args[i])) return "the current time";
-    for (unsigned i = f->times_end; i < count; i++)
-        if (sdb__date_is_zone(args[i])) return "the time zone of the process";
-    return NULL;
+        if (sdb__date_is_now(args[i])) return true;
+    return false;
 }
 
-/* A NULL result comes from another argument that is NULL or malformed, and so is deterministic. */
+static sdb_status refuse_date(const struct call *call, const char *input)
+{
+    const struct guarded_date *f = (const struct guarded_date *)call->function;
+
+    (void)sdb__dump_grants(call->run->sql, f->place.w->table); /* for the advice in the error */
+    return FAIL(SDB_INVALID, "non-deterministic use of %s() in %s; %s \"%s\" must not depend on %s",
+                f->inner->name, f->place.phrase, f->place.noun, f->place.name, input);
+}
+
 static sdb_status call_guarded_date(const struct call *call, const struct value *const *args,
                                     unsigned count, struct value *out)
 {
     const struct guarded_date *f = (const struct guarded_date *)call->function;
-    const char *input = outside_input(f, args, count);
     struct call inner = *call;
 
+    if (reads_clock(f, args, count)) return refuse_date(call, "the current time");
     inner.function = f->inner;
     TRY(f->inner->scalar(&inner, args, count, out));
-    if (!input || out->type == VALUE_NULL) return SDB_OK;
-    (void)sdb__dump_grants(call->run->sql, f->place.w->table); /* for the advice in the error */
-    return FAIL(SDB_INVALID, "non-deterministic use of %s() in %s; %s \"%s\" must not depend on %s",
-                f->inner->name, f->place.phrase, f->place.noun, f->place.name, input);
+    /* A time that is NULL or malformed gives NULL in every zone. */
+    for (unsigned i = f->times_end; i < count && out->type != VALUE_NULL; i++)
+        if (sdb__date_is_zone(args[i])) return refuse_date(call, "the time zone of the process");
+    return SDB_OK;
 }
 
 static bool guard_date_call(void *context, struct expr *x)

@@ -364,9 +364,10 @@ sdb_status sdb__entry_verify(struct writer *w, const struct index *index, unsign
     sdb_status status;
     bool has, alone;
 
-    if (index->spec) return SDB_OK; /* sdb__method_check does it */
+    if (index->spec && w->eval.run->sql->running_checks) return SDB_OK; /* see sdb__method_check */
     TRY(sdb__entry_has(w, index, at, &has));
     if (!has) return SDB_OK;
+    if (index->spec) return method_keys(w, index, at, number); /* which fail or not */
     w->entries[at]++;
     if (index->state == INDEX_DUPLICATES) TRY(verify_no_duplicate(w, index, number));
     TRY(sdb__entry_key(w, index, w->row, number, &alone));

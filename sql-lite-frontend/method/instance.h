@@ -67,6 +67,9 @@ void sdb__method_keyspace_name(const sdb_keyspace *first, unsigned number,
                                char out[SDB_KEYSPACE_NAME_MAX + 1]);
 /* Whether a table was defined by a release that lacked its method; see upgrade_advice. */
 bool sdb__method_predates(const struct method *method, const struct table *table);
+/* The definition of an open index, in the schema of a statement. */
+SDB_MUST_USE sdb_status sdb__method_index(const struct instance *instance, const struct run *run,
+                                          const struct index **out);
 /* Finds or opens an instance, and counts a user: sdb__instance_put. `is_new`: this is CREATE. */
 SDB_MUST_USE sdb_status sdb__instance_get(struct sdb_sql *sql, struct method_ref *ref, bool is_new,
                                           struct opened **out);

@@ -153,12 +153,25 @@ void sdb__method_rows_done(struct method_rows *rows)
     sdb__mem_free(rows->run->allocator, rows->keys);
 }
 
+sdb_status sdb__method_index(const struct instance *instance, const struct run *run,
+                             const struct index **out)
+{
+    struct table *table;
+
+    assert(instance->method->is_index);
+    TRY(sdb__schema_use(run->schema, instance->database, instance->table, &table));
+    for (*out = table ? table->indexes : NULL; *out; *out = (*out)->next)
+        if ((*out)->keyspace == instance->keyspaces[0]) return SDB_OK;
+    return FAIL(SDB_INVALID, "no such index: %s", instance->name);
+}
+
 /* ---- telling drift from damage ------------------------------------------------------------ */
 
 sdb_status sdb__method_judge_index(struct instance *instance, struct run *run, uint64_t entry_count,
                                    method_entry_fn find, void *context)
 {
     struct opened *o = (struct opened *)instance;
+    const struct index *index;
     uint64_t rows = 0, found = 0;
     sdb_status status;
     sdb_stmt *stmt;
@@ -175,6 +188,6 @@ sdb_status sdb__method_judge_index(struct instance *instance, struct run *run, u
     if (status != SDB_END) return status;
     if (found != entry_count || (found != rows && !(instance->drift & DRIFT_FILTER)))
         return FAIL(SDB_CORRUPT, "index %s does not have one entry for each row", instance->name);
-    return sdb__drift_fail_index(
-        sdb__schema_index(run->schema, instance->database, instance->name));
+    TRY(sdb__method_index(instance, run, &index));
+    return sdb__drift_fail_index(index);
 }

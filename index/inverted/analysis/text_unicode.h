@@ -109,7 +109,7 @@ static inline uint32_t unicode_decode_leniently(const uint8_t *text, uint32_t si
     code &= bit ? bit - 1 : 0;
     while (*offset < size && (text[*offset] & 0xc0) == 0x80)
         code = code << 6 | (text[(*offset)++] & 0x3fu);
-    if (code < 0x80 || code > 0x1fffff || (code & ~0x7ffu) == 0xd800 || (code | 1) == 0xffff)
+    if (code < 0x80 || (code & ~0x7ffu) == 0xd800 || (code | 1) == 0xffff)
         return UNICODE_REPLACEMENT;
     return code;
 }

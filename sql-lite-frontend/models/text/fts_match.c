@@ -4,6 +4,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/models/text/fts5_registry.h"
 #include "sql-lite-frontend/models/text/fts_locale.h"
 
@@ -139,11 +140,11 @@ static sdb_status parse_descriptor(struct fts_match *match)
 static sdb_status require_readable_index(const struct fts_match *match)
 {
     const struct instance *instance = match->table->instance;
-    const struct index *index =
-        instance->method->is_index
-            ? sdb__schema_index(match->run->schema, instance->database, instance->name) : NULL;
+    const struct index *index;
 
-    if (!index || index_is_readable(index)) return SDB_OK;
+    if (!instance->method->is_index) return SDB_OK;
+    TRY(sdb__method_index(instance, match->run, &index));
+    if (index_is_readable(index)) return SDB_OK;
     return FAIL(SDB_INVALID, "full-text index \"%s\" could miss rows, because %s", index->name,
                 index->reads_zone ? "it may depend on the time zone; drop it and create it again "
                                     "without 'localtime' and 'utc'"

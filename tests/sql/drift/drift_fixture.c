@@ -3,6 +3,7 @@
 #include "tests/sql/drift/drift_fixture.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <sdb/hook.h>
 #include <sdb/kinds.h>
 
@@ -77,8 +78,10 @@ void require_no_damage(sdb_sql *connection, const char *pragma)
     OK(sdb_stmt_prepare(connection, pragma, SDB_SQL_WHOLE, &lines, NULL));
     OK(sdb_stmt_step(lines));
     do {
-        const char *line = sdb_stmt_text(lines, 0).data;
+        const sdb_slice text = sdb_stmt_text(lines, 0);
+        char line[400];
 
+        (void)snprintf(line, sizeof line, "%.*s", (int)text.size, (const char *)text.data);
         ck_assert_msg(strcmp(line, "ok") == 0 || tells_of_drift(line), "%s", line);
     } while (sdb_stmt_step(lines) == SDB_OK);
     sdb_stmt_free(lines);
