@@ -7,7 +7,6 @@ if ! grep -q 'define HAVE_PCRE2' "$build/config.h"; then
     run "$sdb" :memory: "SELECT 'a' REGEXP 'a'"
     like "$status:$err" "1:*without PCRE2*" "the error names the missing library"
     done_testing
-    exit
 fi
 
 # repeat TEXT COUNT: an SQL expression for COUNT copies of TEXT

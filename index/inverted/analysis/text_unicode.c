@@ -143,7 +143,7 @@ sdb_status sdb__unicode_load(const sdb_allocator *allocator, struct unicode_cach
     }
     cache->entries[code % UNICODE_CACHE_SIZE] = (struct unicode_char){
         .code = code,
-        .folded = folded & 0x1fffff,
+        .folded = folded & 0x3fffff,
         .category = category & 0x1f,
         .is_diacritic = is_diacritic(code),
     };

@@ -28,7 +28,7 @@ enum unicode_category {
 
 struct unicode_char {
     uint32_t code;
-    unsigned folded : 21; /* 0 for a diacritic that is removed */
+    unsigned folded : 22; /* 0 for a diacritic that is removed */
     unsigned category : 5;
     unsigned is_diacritic : 1; /* a combining mark that Latin letters use */
 };
@@ -97,7 +97,8 @@ static inline uint32_t unicode_decode(const uint8_t *text, uint32_t size, uint32
 
 /*
  * Decodes as SQLite does, which differs only for malformed text: a lead byte takes all continuation
- * bytes that follow it, and one that stands alone is the character with its value.
+ * bytes that follow it, and one that stands alone is the character with its value. A value
+ * that is too large keeps its low 21 bits, and has the next bit set.
  */
 static inline uint32_t unicode_decode_leniently(const uint8_t *text, uint32_t size,
                                                 uint32_t *offset)
@@ -111,7 +112,7 @@ static inline uint32_t unicode_decode_leniently(const uint8_t *text, uint32_t si
         code = code << 6 | (text[(*offset)++] & 0x3fu);
     if (code < 0x80 || (code & ~0x7ffu) == 0xd800 || (code | 1) == 0xffff)
         return UNICODE_REPLACEMENT;
-    return code;
+    return code < 0x200000 ? code : 0x200000 | (code & 0x1fffff);
 }
 
 /* Decodes by the rules that go with the properties of `cache`. */
@@ -128,7 +129,7 @@ static inline uint32_t unicode_encode(uint8_t *out, uint32_t code)
     uint32_t size = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
 
     for (uint32_t i = size - 1; i > 0; i--, code >>= 6) out[i] = (uint8_t)(0x80 | (code & 0x3f));
-    out[0] = (uint8_t)(size == 1 ? code : 0xff00u >> size | code);
+    out[0] = (uint8_t)(size == 1 ? code : 0xff00u >> size | (code & 0x7fu >> size));
     return size;
 }
 

@@ -40,7 +40,6 @@ done
 if ! grep -q 'define HAVE_UTF8PROC' "$build/config.h"; then
     skip "built without utf8proc"
     done_testing
-    exit
 fi
 
 # The dumps of release 0.6.0 have these statements for a row with 'great' and the emoji.
