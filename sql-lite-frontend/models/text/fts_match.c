@@ -4,6 +4,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/models/text/fts5_registry.h"
 #include "sql-lite-frontend/models/text/fts_locale.h"
 
@@ -135,11 +136,28 @@ static sdb_status parse_descriptor(struct fts_match *match)
 
 /* ---- matches ------------------------------------------------------------------------------ */
 
+/* Even in a scan, MATCH looks each row up in the index. */
+static sdb_status require_readable_index(const struct fts_match *match)
+{
+    const struct instance *instance = match->table->instance;
+    const struct index *index;
+
+    if (!instance->method->is_index) return SDB_OK;
+    TRY(sdb__method_index(instance, match->run, &index));
+    if (index_is_readable(index)) return SDB_OK;
+    return FAIL(SDB_INVALID, "full-text index \"%s\" could miss rows, because %s", index->name,
+                index->reads_zone ? "it may depend on the time zone; drop it and create it again "
+                                    "without 'localtime' and 'utc'"
+                                  : "it has data of an earlier release; run REINDEX");
+}
+
 static sdb_status prepare(struct fts_match *match)
 {
     struct fts_table *table = match->table;
     size_t size;
 
+    TRY(require_readable_index(match));
+    TRY(sdb__fts_unicode_read(table, instance_txn(table->instance, match->run)));
     TRY(parse_descriptor(match));
     if (!match->query) return SDB_OK;
     size = (match->query->phrase_count + 1) * sizeof *match->phrase_documents;
