@@ -23,17 +23,17 @@ if ! cmp -s "$recipe" "$libraries/recipe"; then
     done
     cat "$recipe" >"$libraries/recipe"
 fi
-# libsodium and OpenSSL are loaded at first use. The packages are built for Python and Node.js.
-if [ ! -d conda/conda-meta ]; then
+# libsodium, OpenSSL and libiconv are loaded at first use. Python and Node.js are for the packages.
+if [ ! -f "$conda/bin/iconv.dll" ]; then
     rm -rf conda
     CONDA_OVERRIDE_WIN=10 micromamba create -y -p "$PWD/conda" --platform win-64 -c conda-forge \
-        libsodium 'openssl=3' python=3.11 nodejs=20 >conda.log 2>&1 </dev/null ||
+        libsodium libiconv 'openssl=3' python=3.11 nodejs=20 >conda.log 2>&1 </dev/null ||
         { tail -n 30 conda.log >&2; exit 1; }
 fi
 cp -R "$conda/include/sodium.h" "$conda/include/sodium" "$conda/include/openssl" \
     "$libraries/include"
 cp "$conda/bin/libsodium.dll" "$conda/bin/libcrypto-3-x64.dll" "$conda/bin/vcruntime140.dll" \
-    "$libraries/bin"
+    "$conda/bin/iconv.dll" "$conda/bin/charset.dll" "$libraries/bin"
 
 rm -f Makefile
 # shellcheck disable=SC2046 # a list

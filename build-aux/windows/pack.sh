@@ -31,6 +31,7 @@ do
     notice "${pair%:*}" "libraries/licenses/${pair#*:}"
 done
 notice libsodium "$(conda_licenses libsodium)/LICENSE"
+notice libiconv "$(conda_licenses libiconv)/COPYING.LIB"
 notice libcrypto "$(conda_licenses openssl)/LICENSE.txt"
 notice vcruntime140 "$(conda_licenses vc14_runtime)/LICENSE.TXT"
 notice mingw-w64 /usr/share/doc/mingw-w64-common/copyright

@@ -14,9 +14,10 @@
  *   sdb_reader        detects the dialect, the header and the column types; returns rows
  *   sdb_import_table  loads those rows into an SQL table, in one transaction
  *
- * Every guess is reported through `notice` and can be overridden by an option. A file that can be
- * read in two ways is refused with SDB_INVALID, and the message names the option to set. Messages
- * begin with the file's name. Memory use depends on the longest row, not on the size of the file.
+ * `notice` receives the layout that was detected, and an option overrides each part of it. A file
+ * that can be read in two ways is refused with SDB_INVALID, and the message names the option to
+ * set. Messages begin with the file's name. Memory use depends on the longest row, not on the size
+ * of the file.
  *
  * A handle is for one thread at a time. Callbacks run on the calling thread.
  */
@@ -68,7 +69,7 @@ enum {
     SDB_IMPORT_KEEP_GOING = 1 << 6,
     /* Pad short rows with NULL. With SDB_IMPORT_TEXT, return a row's cells, however many. */
     SDB_IMPORT_RAGGED = 1 << 7,
-    /* Cells are bytes: do not guess Windows-1252, check UTF-8, trim, or fold the case of names. */
+    /* Cells are bytes: do not check UTF-8, trim, or fold the case of names. */
     SDB_IMPORT_ANY_BYTES = 1 << 8,
     /* The caller will rewind, so copy a pipe to a temporary file. Typed reading always does. */
     SDB_IMPORT_REWINDABLE = 1 << 9,
@@ -79,7 +80,6 @@ enum {
     SDB_IMPORT_TRIM = 1 << 12,
     SDB_IMPORT_NO_TRIM = 1 << 13,
     SDB_IMPORT_KEEP_EMPTY_ROWS = 1 << 14, /* every row of empty cells is a row of NULLs */
-    SDB_IMPORT_KEEP_BAD_UTF8 = 1 << 15,   /* invalid bytes in a UTF-8 file get only a warning */
     /* Rename columns as the sqlite3 shell does: a_1, a_2 and "?", not a, a_2 and column3. */
     SDB_IMPORT_SQLITE_NAMES = 1 << 16,
     SDB_IMPORT_FILENAME = 1 << 17, /* add the column `filename` */
@@ -93,12 +93,16 @@ enum {
     SDB_IMPORT_NESTED = 1 << 22,
     SDB_IMPORT_NO_NESTED = 1 << 23,
     SDB_IMPORT_ADD_COLUMNS = 1 << 24, /* sdb_import_table adds the columns that the table lacks */
-    SDB_IMPORT_GEOMETRY = 1 << 25     /* Parquet: check geometries, and give them their SRID */
+    SDB_IMPORT_GEOMETRY = 1 << 25,    /* Parquet: check geometries, and give them their SRID */
+    SDB_IMPORT_NO_ESCAPE = 1 << 26,   /* only a second quote escapes a quote */
+    SDB_IMPORT_QUOTES = 1 << 27,      /* a quoted cell may hold lines that look like rows of TSV */
+    SDB_IMPORT_NO_FOOTER = 1 << 28,   /* the last row is data, even if it looks like a total */
+    SDB_IMPORT_SKIP_EMPTY_ROWS = 1 << 29 /* leave out every row of empty cells */
 };
 
 typedef enum sdb_import_notice {
     SDB_NOTICE_DETECTED, /* what the reader found out about the file */
-    SDB_NOTICE_WARNING   /* it skipped, renamed, padded or changed something */
+    SDB_NOTICE_WARNING   /* it skipped, padded or added something, as an option asked */
 } sdb_import_notice;
 
 /* Zero in any field means its default. Strings must outlive the handle. */
@@ -107,7 +111,7 @@ typedef struct sdb_import_options {
     unsigned flags;
     sdb_import_format format;
     sdb_import_codec codec;
-    sdb_import_encoding encoding;
+    sdb_import_encoding encoding; /* a short form of `encoding_name`, which comes first */
     sdb_import_date_order date_order;
     char separator;
     char likely_separator; /* the one to use unless the file clearly has another */
@@ -116,7 +120,7 @@ typedef struct sdb_import_options {
     char decimal;          /* '.' or ','; the other one may separate thousands */
     uint64_t skip;         /* lines to ignore at the start */
     uint64_t skip_footer;  /* lines to ignore at the end, besides blank ones; at most 1000 */
-    const char *null_text; /* an unquoted cell that means NULL, such as "NA" */
+    const char *null_text; /* an unquoted cell or a JSON string that means NULL, such as "NA" */
     const char *types;     /* column types that are not inferred: "zip:text,born:date,*:text" */
     const char *records;   /* JSON: the member whose array holds the rows, such as "result.items" */
     size_t max_row_bytes;  /* default SDB_IMPORT_ROW_BYTES_DEFAULT */
@@ -134,14 +138,18 @@ typedef struct sdb_import_options {
     void *context;
     const char *sheet; /* xlsx: its name, or its number from 1; default: the first visible one */
     const char *range; /* xlsx: the cells to read, such as "B2:E10" or "B:E"; default: all */
+    /* Any name that iconv knows; default: UTF-8. A byte order mark overrides it. */
+    const char *encoding_name;
+    unsigned century; /* of the two-digit years 30 to 68: 1900 or 2000; default: refuse them */
+    char escape;      /* precedes a quote in a quoted cell; default: a quote, or a backslash */
 } sdb_import_options;
 
 /*
  * Sets an option from text, by the name of its flag in `sdb import`: format, separator, quote,
- * line-end, encoding, decompress, skip, skip-footer, header, trim, decimal, date-order, null,
- * types, all-varchar, records, sheet, range, raw, pad-rows, keep-empty-rows, keep-going,
- * max-row-size, filename, hive-partitioning or nested. '_' may stand for '-'. A switch takes "true"
- * or "false". `value` is not copied.
+ * escape, line-end, encoding, decompress, skip, skip-footer, header, trim, decimal, date-order,
+ * century, null, types, all-varchar, records, sheet, range, raw, pad-rows, keep-empty-rows,
+ * skip-empty-rows, keep-going, max-row-size, filename, hive-partitioning or nested. '_' may stand
+ * for '-'. A switch takes "true" or "false". `value` is not copied.
  * SDB_INVALID: no such option or value; the message lists the choices.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_import_set(sdb_import_options *options, const char *name,

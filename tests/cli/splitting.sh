@@ -61,8 +61,16 @@ prints "SELECT 1;\nSELECT hex('\r\n');" '1\n0D0A' "in a Unix script a CR is data
 prints "SELECT 1;\rSELECT 2;\r" '1\n2' "CR alone separates statements"
 prints "-- note\rSELECT 1;\r" '1' "and ends a comment"
 prints "SELECT 1;\r.print two\rSELECT 3;\r" '1\ntwo\n3' "and a shell command"
-feed '\0377\0376S\0000E\0000'
-like "$status:$err" "1:*UTF-16*" "UTF-16 is named"
+wide=$(printf "SELECT '#';\r\nSELECT 2;" | od -An -vto1 | tr -d '\n' |
+    sed 's/ \(...\)/\\0\1\\0000/g')
+prints "\0377\0376$(printf %s "$wide" | sed 's/043\\0000/012\\0001/')" 'Ċ\n2' \
+    "UTF-16 with a byte order mark, also where a character has the byte of LF"
+feed "$wide"
+like "$status:$err" "1:*UTF-16 without a byte order mark*--encoding*" "without one, it is named"
+feed "SELECT 1;\nSELECT 'K\0366ln';\nSELECT 3;"
+like "$status:$out:$err" "1:1:*line 2*not valid UTF-8*--encoding*" "a script stops at other bytes"
+dump=$("$sdb" :memory: "CREATE TABLE d AS SELECT CAST(x'61ff' AS TEXT) AS a" .dump)
+prints "$dump\nSELECT hex(a) FROM d;" 61FF "but a dump keeps the bytes of stored text"
 feed "SELECT 1\0000 WHERE 0;"
 like "$status:$out:$err" "1::*NUL byte*" "a NUL does not cut a statement short"
 

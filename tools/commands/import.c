@@ -93,8 +93,8 @@ static int fail_unknown_format(const struct import *job)
 {
     return tool_misuse(job->tool,
                        "cannot infer the format of '%s'; use --format csv, tsv, json, jsonl, "
-                       "lines, dump, sqlite, mdb, ldb or hex, or --table NAME to load an SQL table",
-                       job->source);
+                       "lines, dump, sqlite, mdb, ldb, hex or influx, or --table NAME to load an "
+                       "SQL table", job->source);
 }
 
 static int take_format(struct import *job, struct rows_config *config)

@@ -40,7 +40,8 @@ int import_options_from_args(const struct tool *tool, const struct args *args,
                  {OPTION_TRIM, NULL, "true"},     {OPTION_NO_TRIM, "trim", "false"},
                  {OPTION_HEADER, NULL, "true"},   {OPTION_NO_HEADER, "header", "false"},
                  {OPTION_PAD_ROWS, NULL, "true"}, {OPTION_KEEP_EMPTY_ROWS, NULL, "true"},
-                 {OPTION_KEEP_GOING, NULL, "true"}};
+                 {OPTION_KEEP_GOING, NULL, "true"}, {OPTION_SKIP_EMPTY_ROWS, NULL, "true"},
+                 {.id = OPTION_ESCAPE},      {.id = OPTION_CENTURY}};
 
     *feedback = (struct import_feedback){.hides_detected = false};
     progress_begin(&feedback->progress, "importing", PROGRESS_BYTES);
@@ -51,6 +52,8 @@ int import_options_from_args(const struct tool *tool, const struct args *args,
     if (keys_is_encrypted(tool)) out->temp_folder = MEMORY_COPY_FOLDER;
     if (args_has(args, OPTION_HEADER) && args_has(args, OPTION_NO_HEADER))
         return tool_misuse(tool, "--header and --no-header cannot be used together");
+    if (args_has(args, OPTION_KEEP_EMPTY_ROWS) && args_has(args, OPTION_SKIP_EMPTY_ROWS))
+        return tool_misuse(tool, "--keep-empty-rows and --skip-empty-rows cannot be used together");
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
         const enum option_id id = flags[i].id;
 
@@ -60,6 +63,23 @@ int import_options_from_args(const struct tool *tool, const struct args *args,
             return tool_misuse(tool, "%s", sdb_errmsg());
     }
     return STATUS_DONE;
+}
+
+int import_read_text(const struct tool *tool, const struct args *args, const char *source,
+                     struct bytebuf *out)
+{
+    const sdb_import_options options = {.size = sizeof options,
+                                        .encoding_name = args_text(args, OPTION_ENCODING)};
+    sdb_input *input = NULL;
+    sdb_status status = sdb_input_open(import_path(source), &options, &input);
+    sdb_slice text;
+    int done;
+
+    while (status == SDB_OK && !out->failed && (status = sdb_input_read(input, &text)) == SDB_OK)
+        bytebuf_add(out, text.data, text.size);
+    done = status < SDB_OK ? tool_fail_status(tool, status) : STATUS_DONE;
+    sdb_input_close(input);
+    return done;
 }
 
 const char *import_path(const char *source)

@@ -6,16 +6,19 @@
 #include <sdb/import.h>
 
 #include "tools/common/args.h"
+#include "tools/common/bytebuf.h"
 #include "tools/common/progress.h"
 
 /* How the text is stored; how it is split into cells; how cells get types. */
 #define ACCEPT_ENCODING (ACCEPT(ENCODING) | ACCEPT(DECOMPRESS) | ACCEPT(MAX_ROW_SIZE))
 #define ACCEPT_DIALECT                                                                             \
     (ACCEPT_ENCODING | ACCEPT(SEPARATOR) | ACCEPT(QUOTE) | ACCEPT(LINE_END) | ACCEPT(SKIP) |       \
-     ACCEPT(SKIP_FOOTER) | ACCEPT(TRIM) | ACCEPT(NO_TRIM) | ACCEPT(RECORDS) | ACCEPT(SHEET))
+     ACCEPT(SKIP_FOOTER) | ACCEPT(TRIM) | ACCEPT(NO_TRIM) | ACCEPT(RECORDS) | ACCEPT(SHEET) |      \
+     ACCEPT(ESCAPE))
 #define ACCEPT_TYPING                                                                              \
     (ACCEPT(HEADER) | ACCEPT(DECIMAL) | ACCEPT(DATE_ORDER) | ACCEPT(NULL_TEXT) | ACCEPT(TYPES) |   \
-     ACCEPT(RAW) | ACCEPT(PAD_ROWS) | ACCEPT(KEEP_EMPTY_ROWS))
+     ACCEPT(RAW) | ACCEPT(PAD_ROWS) | ACCEPT(KEEP_EMPTY_ROWS) | ACCEPT(SKIP_EMPTY_ROWS) |          \
+     ACCEPT(CENTURY))
 
 /* The context of the reader's callbacks. */
 struct import_feedback {
@@ -33,6 +36,10 @@ int import_options_from_args(const struct tool *tool, const struct args *args,
 
 /* A notice callback for standard error. `context` is a struct import_feedback, or NULL. */
 void import_print_notice(void *context, sdb_import_notice kind, const char *text);
+
+/* Appends a text file, or "-", in UTF-8, by --encoding. STATUS_FAILED follows a message. */
+int import_read_text(const struct tool *tool, const struct args *args, const char *source,
+                     struct bytebuf *out);
 
 /* The path for the library: NULL for "-", which is standard input. */
 const char *import_path(const char *source);

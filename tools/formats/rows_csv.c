@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/text/utf8.h"
+#include "engine/formats/tabular/text_decoder.h"
 #include "tools/common/encode.h"
 #include "tools/formats/rows.h"
 
@@ -44,8 +44,8 @@ static enum rows_answer choose_columns(struct rows *rows)
         const char *name = sdb_reader_name(rows->reader, i);
 
         if (!utf8_is_valid(name, strlen(name)))
-            return rows__fatal(rows, "header column %u is not UTF-8; use --encoding windows-1252 "
-                               "if that is the file's encoding", i + 1);
+            return rows__fatal(rows, "header column %u is not UTF-8; use --encoding NAME, such as "
+                               LIKELY_ENCODINGS, i + 1);
     }
     rows->key_column = 0;
     rows->value_column = count;
@@ -73,9 +73,8 @@ static enum rows_answer make_object(struct rows *rows, const sdb_reader_row *row
         if (i == rows->key_column) continue;
         if (!utf8_is_valid(cell.data, cell.size))
             return rows__bad(rows,
-                             "column \"%s\" is not UTF-8; use --encoding windows-1252 if that "
-                             "is the file's encoding, or --value COLUMN to import its raw bytes",
-                             name);
+                             "column \"%s\" is not UTF-8; use --encoding NAME, such as "
+                             LIKELY_ENCODINGS ", or --value COLUMN to import its raw bytes", name);
         if (out->size > 1) bytebuf_add_byte(out, ',');
         encode_json(out, name, strlen(name));
         bytebuf_add_byte(out, ':');

@@ -2,16 +2,19 @@
 /*
  * script.c: runs the commands of a script: standard input, a file of .read or -init, or -cmd.
  *
- * A script is UTF-8, with or without a byte order mark. If its first line ends with CR LF, every
- * CR LF in it is read as LF, so it stores the same text as its Unix form. Otherwise every CR is
- * kept as data. But in a script without any LF, CR ends lines if a comment or a shell command
- * depends on that. UTF-16 is refused.
+ * A script is UTF-8, unless a byte order mark or the caller names another encoding. A dump is not
+ * validated, because it has the bytes of stored text, whatever those are.
+ *
+ * If the first line ends with CR LF, every CR LF is read as LF, so the script stores the same text
+ * as its Unix form. Otherwise every CR is kept as data. But in a script without any LF, CR ends
+ * lines if a comment or a shell command depends on that.
  */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
+#include "engine/formats/tabular/text_decoder.h"
 #include "tools/shell/reader.h"
 #include "tools/shell/shell.h"
 
@@ -19,39 +22,128 @@ struct script {
     struct shell *shell;
     FILE *file;
     struct reader reader;
-    char *line;
+    char *piece; /* of the file, up to the byte 0x0a */
     size_t capacity;
+    const char *encoding;
+    struct text_decoder decoder;
+    struct bytebuf bytes; /* read, but not yet decoded */
+    struct bytebuf text;  /* decoded; the first `taken` bytes have been passed to `reader` */
+    size_t taken;
+    bool has_started, has_ended, is_invalid;
+    bool has_failed;     /* and that has been reported */
+    bool follows_pragma; /* the last line is the one with which a dump begins */
     uint64_t lines;      /* read so far */
     uint64_t first_line; /* of the text in `reader` */
     bool crlf;           /* the first line ends with CR LF */
     bool cr_only;        /* there is no LF, and text follows a CR */
-    bool utf16;
 };
 
-static void detect_format(struct script *script, size_t size)
+static bool fail_script(struct script *script, const char *message)
 {
-    const char *line = script->line, *cr = memchr(line, '\r', size);
+    script->shell->tool->line = script->lines + 1;
+    script->has_failed = true;
+    (void)tool_fail(script->shell->tool, "%s", message);
+    return false;
+}
+
+/* Chooses the encoding from the first piece. *out_mark: the size of its byte order mark. */
+static bool start_decoding(struct script *script, size_t size, size_t *out_mark)
+{
+    *out_mark = sdb__decoder_mark(script->piece, size, &script->encoding);
+    script->has_started = true;
+    if (!script->encoding && size >= 2 && (!script->piece[0] || !script->piece[1]))
+        return fail_script(script, "the script is binary, or UTF-16 without a byte order mark; if "
+                                   "it is text, run it with .read --encoding utf-16le or utf-16be");
+    return sdb__decoder_open(&script->decoder, script->encoding) == SDB_OK ||
+           fail_script(script, sdb_errmsg());
+}
+
+/* Reads no further than a line end, because the writer of a pipe may wait for an answer. */
+static bool decode_piece(struct script *script)
+{
+    const ssize_t got = getline(&script->piece, &script->capacity, script->file);
+    const size_t size = got > 0 ? (size_t)got : 0;
+    const uint8_t *from, *end;
+    enum decode_result result;
+    size_t mark = 0;
+
+    if (ferror(script->file) || (!size && !feof(script->file))) return false;
+    script->has_ended = !size;
+    if (!script->has_started && !start_decoding(script, size, &mark)) return false;
+    if (size > mark) bytebuf_add(&script->bytes, script->piece + mark, size - mark);
+    from = (const uint8_t *)bytebuf_text(&script->bytes);
+    end = from + script->bytes.size;
+    do {
+        uint8_t chunk[4096], *to = chunk;
+
+        result = sdb__decoder_run(&script->decoder, &from, end, script->has_ended, &to,
+                                  chunk + sizeof chunk);
+        bytebuf_add(&script->text, chunk, (size_t)(to - chunk));
+    } while (result == DECODE_FULL);
+    script->is_invalid = result == DECODE_INVALID;
+    if (from < end) memmove(script->bytes.data, from, (size_t)(end - from));
+    script->bytes.size = (size_t)(end - from);
+    return (!script->bytes.failed && !script->text.failed) ||
+           fail_script(script, "the line is too long");
+}
+
+/* Gives the next line, with its line end. It is valid until the next call. */
+static bool next_line(struct script *script, const char **out_line, size_t *out_size)
+{
+    struct bytebuf *text = &script->text;
+    size_t searched = script->taken;
+    const char *stop;
+    char message[400];
+
+    while (!(stop = memchr(bytebuf_text(text) + searched, '\n', text->size - searched)) &&
+           !script->has_ended && !script->is_invalid) {
+        searched = text->size -= script->taken;
+        if (text->size) memmove(text->data, text->data + script->taken, text->size);
+        script->taken = 0;
+        if (!decode_piece(script)) return false;
+    }
+    if (!stop && script->is_invalid) {
+        (void)snprintf(message, sizeof message, "the script is not valid %.40s; save it as UTF-8, "
+                       "or run it with .read --encoding NAME, such as " LIKELY_ENCODINGS,
+                       decoder_name(&script->decoder));
+        return fail_script(script, message);
+    }
+    *out_line = bytebuf_text(text) + script->taken;
+    *out_size = stop ? (size_t)(stop + 1 - *out_line) : text->size - script->taken;
+    script->taken += *out_size;
+    return *out_size > 0;
+}
+
+static void detect_line_ends(struct script *script, const char *line, size_t size)
+{
+    const char *cr = memchr(line, '\r', size);
 
     script->crlf = size >= 2 && memcmp(line + size - 2, "\r\n", 2) == 0;
     script->cr_only = line[size - 1] != '\n' && cr && cr[strspn(cr, " \t\r")];
-    script->utf16 = size >= 2 && (memcmp(line, "\377\376", 2) == 0 ||
-                                  memcmp(line, "\376\377", 2) == 0 || !line[0] || !line[1]);
 }
 
-/* Appends the next line to the reader. Returns false at the end, or after a read error. */
+static bool is_line(const char *line, size_t size, const char *text)
+{
+    return size == strlen(text) && memcmp(line, text, size) == 0;
+}
+
+/* Appends the next line to the reader. Returns false at the end, or after an error. */
 static bool read_line(struct script *script)
 {
-    ssize_t got = getline(&script->line, &script->capacity, script->file);
-    size_t size = (size_t)got;
+    const char *line;
+    size_t size;
 
-    if (got <= 0 || ferror(script->file)) return false;
-    if (!script->lines++) detect_format(script, size);
+    if (!next_line(script, &line, &size)) return false;
+    if (!script->lines++) detect_line_ends(script, line, size);
     if (!script->reader.text.size) script->first_line = script->lines;
-    if (script->line[size - 1] == '\n') {
+    if (line[size - 1] == '\n') {
         size--;
-        if (script->crlf && size && script->line[size - 1] == '\r') size--;
+        if (script->crlf && size && line[size - 1] == '\r') size--;
     }
-    bytebuf_add(&script->reader.text, script->line, size);
+    if (script->follows_pragma && is_line(line, size, "BEGIN TRANSACTION;"))
+        script->decoder.is_unchecked = true;
+    script->follows_pragma = is_line(line, size, "PRAGMA foreign_keys=OFF;");
+    bytebuf_add(&script->reader.text, line, size);
     bytebuf_add_byte(&script->reader.text, '\n');
     return true;
 }
@@ -66,7 +158,7 @@ static int run_cr_lines(struct shell *shell, struct bytebuf *text)
         if (text->data[i] == '\r') text->data[i] = '\n';
     file = text->failed ? NULL : fmemopen(text->data, text->size, "r");
     if (!file) return tool_fail(shell->tool, "out of memory while reading a script");
-    done = shell_script(shell, file);
+    done = shell_script(shell, file, NULL);
     (void)fclose(file);
     return done;
 }
@@ -107,11 +199,6 @@ static int run_lines(struct script *script)
         enum reader_result result;
         bool overflowed = reader->text.failed != BYTEBUF_FINE, succeeded;
 
-        if (script->utf16) {
-            shell->tool->line = 1;
-            return tool_fail(shell->tool, "the script is UTF-16 or binary; convert it to UTF-8, "
-                                          "for example with iconv -f UTF-16 -t UTF-8");
-        }
         result = reader_scan(reader);
         unscanned = false;
         if (result == READER_MORE) continue;
@@ -123,7 +210,8 @@ static int run_lines(struct script *script)
         if (shell->bail || overflowed) return status;
     }
     if (shell->leave || tool_interrupted()) return status;
-    /* A statement that a read error has cut short must not run. */
+    /* A statement that an error has cut short must not run. */
+    if (script->has_failed) return STATUS_FAILED;
     if (!feof(script->file)) {
         shell->tool->line = script->lines + 1;
         return tool_fail(shell->tool, "cannot read the rest of the script: %s", strerror(errno));
@@ -145,7 +233,7 @@ static const char *lone_verbs_for(FILE *file)
     return "begin rollback commit savepoint";
 }
 
-int shell_script(struct shell *shell, FILE *file)
+int shell_script(struct shell *shell, FILE *file, const char *encoding)
 {
     struct script *script = calloc(1, sizeof *script);
     int status;
@@ -153,12 +241,16 @@ int shell_script(struct shell *shell, FILE *file)
     if (!script) return tool_fail(shell->tool, "out of memory while reading a script");
     script->shell = shell;
     script->file = file;
+    script->encoding = encoding;
     script->reader.lone_verbs = lone_verbs_for(file);
     script->reader.is_standard = shell_is_standard;
     script->reader.context = shell;
     status = run_lines(script);
     reader_done(&script->reader);
-    free(script->line);
+    sdb__decoder_close(&script->decoder);
+    bytebuf_done(&script->bytes);
+    bytebuf_done(&script->text);
+    free(script->piece);
     free(script);
     return status;
 }

@@ -398,7 +398,7 @@ static int run_startup(struct shell *shell, const char *startup)
             done = tool_fail(shell->tool, "out of memory");
             break;
         }
-        if (shell_script(shell, file)) done = STATUS_FAILED;
+        if (shell_script(shell, file, NULL)) done = STATUS_FAILED;
         (void)fclose(file);
     }
     shell->tool->script = NULL;
@@ -415,7 +415,7 @@ int shell_main(struct tool *tool, const char *path, const char *startup, bool in
     done = begin(&shell, tool, path, interactive);
     if (!done) done = run_startup(&shell, startup);
     if (!done && interactive) done = open_deferred(&shell, "");
-    if (!done) done = interactive ? talk(&shell) : shell_script(&shell, stdin);
+    if (!done) done = interactive ? talk(&shell) : shell_script(&shell, stdin, NULL);
     return end(&shell, done);
 }
 

@@ -108,8 +108,8 @@ int shell_once(struct tool *tool, const char *path, const char *startup, const s
 
 /* Files and checkpoints stand outside of a transaction that is open: STATUS_FAILED, and is said. */
 int shell_needs_no_transaction(const struct shell *shell);
-/* Runs the commands of a file. */
-int shell_script(struct shell *shell, FILE *file);
+/* Runs the commands of a file. `encoding` is a name that iconv knows, or NULL for UTF-8. */
+int shell_script(struct shell *shell, FILE *file, const char *encoding);
 /* Says, or sets, what is on or off. */
 int shell_switch(const struct shell *shell, const struct args *args, bool *out_on);
 

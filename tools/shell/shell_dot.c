@@ -335,15 +335,15 @@ const struct shell_command shell_dot_commands[] = {
     {{".once", "FILE", "Send the next command's output to a file or pipe", NULL, 0, 0, -1, NULL},
      shell_once_run, false},
     {{".read", "FILE", "Run commands from a file or pipe (|COMMAND)",
-      NULL, 0, 1, 1, NULL}, shell_read_run, false},
+      NULL, ACCEPT(ENCODING), 1, 1, NULL}, shell_read_run, false},
     {{".print", "[TEXT...]", "Print literal text", NULL, 0, 0, -1, NULL}, run_print, false},
     {{".import", "SOURCE TABLE",
       "Import rows from a file or pipe (|COMMAND) into a table",
       "Values are text. Fields are split at .separator; if that is | or a comma and the file\n"
       "clearly has another separator, at that one. If the table does not exist, the first row\n"
       "names its columns. Rows that fail are reported; the rest are kept. For typed columns,\n"
-      "use import SOURCE --table NAME.",
-      ACCEPT(CSV) | ACCEPT(ASCII) | ACCEPT(SCHEMA) | ACCEPT_DIALECT, 2, 2, NULL},
+      "use import SOURCE --table NAME. A new table of the standard dialect always has them.",
+      ACCEPT(CSV) | ACCEPT(ASCII) | ACCEPT(SCHEMA) | ACCEPT_DIALECT | ACCEPT_TYPING, 2, 2, NULL},
      shell_import_run, false},
     {{".backup", "TARGET",
       "Back up the database to a new file", NULL, ACCEPT(PARTIAL), 1, 1, NULL}, run_backup, false},

@@ -195,7 +195,7 @@ int shell_read_run(struct shell *shell, const struct args *args)
     if (!file) return tool_fail(shell->tool, "cannot open \"%s\": %s", path, strerror(errno));
     shell->depth++;
     shell->tool->script = path;
-    done = shell_script(shell, file);
+    done = shell_script(shell, file, args_text(args, OPTION_ENCODING));
     shell->tool->script = outer;
     shell->tool->line = line;
     shell->depth--;

@@ -132,19 +132,12 @@ enum { CSV_ROWS = 256 }; /* given at a time */
 struct csv_reading {
     struct bytebuf path;
     sdb_reader *reader;
-    uint64_t short_rows;
 };
 
 /* The reader's messages name options, which csv() does not take. */
 static const char *options_hint(const char *message)
 {
     return strchr(message, '=') ? "; read_csv() takes options" : "";
-}
-
-static void csv_notice(void *context, sdb_import_notice kind, const char *text)
-{
-    (void)context;
-    if (kind == SDB_NOTICE_WARNING) tool_note("sdb: %s%s", text, options_hint(text));
 }
 
 static int csv_progress(void *context, uint64_t done, uint64_t total)
@@ -176,15 +169,13 @@ static void csv_done(struct csv_reading *csv)
     bytebuf_done(&csv->path);
 }
 
-/* The file is opened for its columns, and then again for its rows, which gives the notices. */
-static sdb_status csv_begin(sdb_call *call, struct csv_reading *csv, bool notifies)
+/* The file is opened for its columns, and then again for its rows. */
+static sdb_status csv_begin(sdb_call *call, struct csv_reading *csv)
 {
     sdb_import_options options = {
         .size = sizeof options, .format = SDB_IMPORT_CSV, .progress = csv_progress,
-        .flags = SDB_IMPORT_TEXT | SDB_IMPORT_RAGGED | SDB_IMPORT_KEEP_BAD_UTF8 |
-                 SDB_IMPORT_SQL_MESSAGES,
-        .likely_separator = ',', .max_row_bytes = SDB_IMPORT_ROW_BYTES_MAX,
-        .notice = notifies ? csv_notice : NULL};
+        .flags = SDB_IMPORT_TEXT | SDB_IMPORT_RAGGED | SDB_IMPORT_SQL_MESSAGES,
+        .likely_separator = ',', .max_row_bytes = SDB_IMPORT_ROW_BYTES_MAX};
     struct bytebuf separator = {0};
     struct stat what;
     sdb_status status = check_file_access(call, "csv");
@@ -211,7 +202,7 @@ static sdb_status csv_begin(sdb_call *call, struct csv_reading *csv, bool notifi
 static sdb_status csv_head(sdb_call *call)
 {
     struct csv_reading csv = {0};
-    const sdb_status status = csv_begin(call, &csv, false);
+    const sdb_status status = csv_begin(call, &csv);
 
     for (unsigned i = 0; status == SDB_OK && i < sdb_reader_columns(csv.reader); i++) {
         const char *name = sdb_reader_name(csv.reader, i);
@@ -224,18 +215,15 @@ static sdb_status csv_head(sdb_call *call)
 
 static sdb_status csv_give_row(sdb_call *call, struct csv_reading *csv, const sdb_reader_row *row)
 {
-    enum { SHORT_ROWS_SHOWN = 10 };
     const unsigned columns = sdb_reader_columns(csv->reader);
     char why[SENTENCE / 2];
 
-    if (row->count != columns)
-        (void)snprintf(why, sizeof why, "line %llu has %u column%s, but the header has %u",
+    if (row->count != columns) {
+        (void)snprintf(why, sizeof why, "line %llu has %u column%s, but the header has %u%s",
                        (unsigned long long)row->line, row->count, row->count == 1 ? "" : "s",
-                       columns);
-    if (row->count > columns) return csv_fail(call, csv, why);
-    if (row->count < columns && ++csv->short_rows <= SHORT_ROWS_SHOWN)
-        tool_note("sdb: %s: %s; filling the rest with NULL%s", bytebuf_text(&csv->path), why,
-                  csv->short_rows == SHORT_ROWS_SHOWN ? "; further such rows are not listed" : "");
+                       columns, row->count < columns ? "; pad_rows=true adds NULLs" : "");
+        return csv_fail(call, csv, why);
+    }
     for (unsigned i = 0; i < row->count; i++)
         sdb_give_text(call, row->values[i].as.text, row->values[i].size);
     return sdb_give_row(call);
@@ -248,7 +236,7 @@ static sdb_status csv_rows(sdb_call *call)
     sdb_reader_row row;
 
     if (!csv) return SDB_NOMEM;
-    if (!csv->reader) status = csv_begin(call, csv, true);
+    if (!csv->reader) status = csv_begin(call, csv);
     for (unsigned i = 0; i < CSV_ROWS && status == SDB_OK; i++) {
         status = csv_check(call, csv, sdb_reader_next(csv->reader, &row));
         if (status == SDB_OK) status = csv_give_row(call, csv, &row);

@@ -4,7 +4,8 @@
  *
  * Idea: the first row names the columns of a table that is not there. A row that cannot be inserted
  *   is said, and the others go on; one that has too few cells is filled with NULL. A row with more
- *   values than the table has columns is not inserted.
+ *   values than the table has columns is not inserted. In the standard dialect, a new table gets
+ *   inferred types instead, as in DuckDB.
  * Invariants: I1 all of it is one transaction, the shell's if it has one open.
  * Costs: memory for a row.
  * Not here: entries of keyspaces (import.c).
@@ -24,6 +25,7 @@ struct load {
     struct import_feedback feedback;
     sdb_import_options options;
     FILE *pipe; /* of |COMMAND, until that has ended */
+    bool is_typed; /* the table is new, in the standard dialect */
     sdb_reader *reader;
     sdb_stmt *insert;
     unsigned columns;
@@ -56,18 +58,6 @@ static void add_table_name(const struct load *l, struct bytebuf *text)
     bytebuf_add_quoted_text(text, l->table, '"');
 }
 
-/* Every other way to load a file infers types, which users of the standard dialect expect. */
-static int note_text_columns(void *load, sdb_stmt *dialect)
-{
-    const struct load *l = load;
-    const sdb_slice name = sdb_stmt_text(dialect, 0);
-
-    if (name.size == strlen("standard") && memcmp(name.data, "standard", name.size) == 0)
-        tool_note("sdb: warning: the columns of %s are TEXT, so numbers compare as text; "
-                  "'import FILE --table NAME' infers types", l->table);
-    return 0;
-}
-
 static sdb_status make_table(struct load *l)
 {
     struct bytebuf text = {0};
@@ -90,8 +80,7 @@ static sdb_status make_table(struct load *l)
     if (status == SDB_OK) status = sdb_stmt_step(create);
     sdb_stmt_free(create);
     bytebuf_done(&text);
-    if (status != SDB_END) return status;
-    return sdb_sql_exec(l->shell->sql, "PRAGMA dialect", note_text_columns, l);
+    return status == SDB_END ? SDB_OK : status;
 }
 
 static sdb_status prepare_insert(struct load *l)
@@ -187,15 +176,25 @@ static sdb_status load_rows(struct load *l)
     return status == SDB_END ? SDB_OK : status;
 }
 
+static sdb_status load_typed_rows(struct load *l, const char *path)
+{
+    sdb_status status = SDB_OK;
+
+    EACH_TOOL_WITH(feature, load_table)
+        status = (*feature)->load_table(l->shell->sql, path, l->table, NULL, &l->options, NULL);
+    (void)progress_end(&l->feedback.progress);
+    return status;
+}
+
 /* All in one transaction. */
-static int load_all(struct load *l)
+static int load_all(struct load *l, const char *path)
 {
     bool own = !l->shell->txn;
     sdb_status status = own ? shell_sql_run(l->shell, "BEGIN") : SDB_OK;
     int done = STATUS_DONE;
 
     if (status == SDB_OK && l->columns) status = lock_import_table(l);
-    if (status == SDB_OK) status = load_rows(l);
+    if (status == SDB_OK) status = l->is_typed ? load_typed_rows(l, path) : load_rows(l);
     if (status == SDB_CANCELLED)
         done = tool_fail(l->shell->tool, "interrupted; %s was not imported", l->path);
     else if (status != SDB_OK)
@@ -253,8 +252,18 @@ static int take_options(struct load *l, const struct args *args)
         return STATUS_MISUSED;
     l->feedback.hides_detected = true;
     o->name = l->path;
-    o->flags |= SDB_IMPORT_TEXT | SDB_IMPORT_RAGGED | SDB_IMPORT_KEEP_BAD_UTF8 |
-                SDB_IMPORT_SQLITE_NAMES | SDB_IMPORT_SKIP_IS_EXACT;
+    l->is_typed = !l->columns && shell_is_standard(l->shell);
+    if (l->is_typed && l->schema)
+        return tool_misuse(l->shell->tool, "in the standard dialect, --schema needs a table that "
+                           "exists");
+    if (l->is_typed) return features_require(l->shell->tool, "import:", "table", ".import");
+    for (int id = 0; id < OPTION_TOTAL; id++)
+        if (ACCEPT_TYPING >> id & 1 && args_has(args, (enum option_id)id))
+            return tool_misuse(l->shell->tool, "--%s applies only to a new table in the standard "
+                               "dialect, and to import --table",
+                               args_option_name((enum option_id)id));
+    o->flags |= SDB_IMPORT_TEXT | SDB_IMPORT_RAGGED | SDB_IMPORT_SQLITE_NAMES |
+                SDB_IMPORT_SKIP_IS_EXACT;
     if (l->columns) o->flags |= SDB_IMPORT_NO_HEADER;
     if (l->columns <= 1) o->flags |= SDB_IMPORT_KEEP_EMPTY_ROWS;
     if (!o->max_row_bytes) o->max_row_bytes = SDB_IMPORT_ROW_BYTES_MAX;
@@ -263,16 +272,18 @@ static int take_options(struct load *l, const struct args *args)
 
 static int load_from(struct load *l, const char *path)
 {
-    const sdb_status status = sdb_reader_open(path, &l->options, &l->reader);
+    sdb_status status;
     int done;
 
+    if (l->is_typed) return load_all(l, path);
+    status = sdb_reader_open(path, &l->options, &l->reader);
     if (status != SDB_OK) return tool_fail_status(l->shell->tool, status);
     /* .import fills columns by position, and the members of JSON objects have none. */
     if (l->columns && sdb_reader_format(l->reader) == SDB_IMPORT_JSON)
         done = tool_fail(l->shell->tool, "%s is JSON; to append it to a table, use: import SOURCE "
                          "--table NAME", l->path);
     else
-        done = load_all(l);
+        done = load_all(l, path);
     sdb_reader_close(l->reader);
     return done;
 }

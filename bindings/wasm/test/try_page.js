@@ -426,7 +426,7 @@ with xlsxwriter.Workbook("shop.xlsx", {"default_date_format": "yyyy-mm-dd"}) as 
     assert.deepEqual(await tab.query(`${sql.replace("')", "', date_order='dmy')")} FROM d`),
       ["2024-04-03"]);
     await tab.drop("e.csv", `n\n${"1\n".repeat(50)}NA\n`);
-    await tab.see("#notice .warning", "NA");
+    await tab.see("#notice .error", /^Cannot import e.csv: .*missing value/);
   },
 
   async "file names, cells and errors stay text"(tab) {

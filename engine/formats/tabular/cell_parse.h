@@ -164,11 +164,14 @@ int sdb__truth_parse(const char *text, size_t size, bool is_expected);
 
 enum { ORDER_DMY = 1, ORDER_MDY = 2, ORDER_YMD = 4, ORDER_ANY = 7 };
 
+/* Spreadsheets put the two-digit years of this range before 2000, and POSIX after. */
+enum { UNSURE_YEAR_FIRST = 30, UNSURE_YEAR_LAST = 68 };
+enum { ORDER_IN_1900 = 8 }; /* added to an order, it puts them before */
+
 enum {
     MOMENT_TIME = 1 << 0,       /* it has a time of day */
     MOMENT_ZONED = 1 << 1,      /* that has a UTC offset */
     MOMENT_LOCAL = 1 << 2,      /* that has none */
-    MOMENT_SHIFTED = 1 << 3,    /* the offset is not 0 */
     MOMENT_SHORT_YEAR = 1 << 4,
     MOMENT_ORDERED = 1 << 5,    /* it is not valid and the same in every order */
     MOMENT_NOT_DOTTED = 1 << 6, /* it is ordered, and not written with dots */
@@ -180,6 +183,7 @@ enum { MOMENT_TEXT_MAX = 32 };
 struct moment {
     uint16_t fields[3]; /* of the date, as written; year, month, day unless MOMENT_ORDERED */
     uint8_t orders;     /* ORDER_…: those in which the date exists */
+    uint8_t unsure;     /* ORDER_…: those in which its century is unsure */
     uint8_t traits;     /* MOMENT_… */
     uint8_t hour, minute, second;
     uint8_t fraction_size;
@@ -196,6 +200,8 @@ bool sdb__moment_parse(const char *text, size_t size, unsigned preferred, struct
 /* Writes the date, or with `has_time` the UTC timestamp. Returns the size; 0 if out of range. */
 size_t sdb__moment_write(const struct moment *m, unsigned order, bool has_time,
                          char to[MOMENT_TEXT_MAX]);
+/* Whether a cell is one of the words that programs write for a missing value, such as NA. */
+bool sdb__is_missing_mark(const char *text, size_t size);
 /* A time of day without a date or an offset. */
 bool sdb__clock_parse(const char *text, size_t size, struct moment *out);
 /* Writes the time of day alone. Returns the size. */

@@ -3,15 +3,14 @@
  * column_decide.c: chooses each column's type and conventions from its profile.
  *
  * A column has a type only if all its cells do. Where its cells allow two conventions that give
- * different values, the other columns of the file decide, and failing that the import stops. There
- * are two defaults: 1.234 has a decimal point unless the file is separated by semicolons, and
- * 01.02.2024 has the day first.
+ * different values, the other columns of the file decide, and failing that the import stops. But
+ * 1.234 has a decimal point in a file that commas separate, and 01.02.2024 has the day first.
  */
 #include "engine/formats/tabular/column_type.h"
 
 #include <float.h>
+#include <stdio.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
 
 enum { NOTICES_MAX = 20 };
@@ -19,24 +18,25 @@ enum { NOTICES_MAX = 20 };
 struct decision {
     const sdb_import_options *options;
     char separator;
+    bool is_final;
     unsigned marks, orders; /* that some column is certain of */
     unsigned notices_left;
     const struct reader_column *column;
     struct phrase name;
 };
 
-/* Warns about the current column. `rest` continues the sentence after its name. */
+/* Describes the current column. `rest` continues the sentence after its name. */
 #define EXPLAIN(d, rest, ...)                                                                      \
     do {                                                                                           \
         if (may_explain(d))                                                                        \
-            IMPORT_WARN((d)->options, "column %s " rest, (d)->name.text, __VA_ARGS__);             \
+            IMPORT_DESCRIBE((d)->options, "column %s " rest, (d)->name.text, __VA_ARGS__);         \
     } while (0)
 
 static bool may_explain(struct decision *d)
 {
     if (!d->notices_left) return false;
     if (--d->notices_left) return true;
-    IMPORT_WARN(d->options, "notices about further columns are not shown");
+    IMPORT_DESCRIBE(d->options, "notices about further columns are not shown");
     return false;
 }
 
@@ -83,51 +83,81 @@ static void gather_evidence(struct decision *d, const struct reader_column *colu
 
 /* ---- text --------------------------------------------------------------------------------- */
 
-static bool is_missing_mark(const char *quoted)
+/* The `types` option with a type for the current column. */
+static struct phrase type_option(const struct decision *d, const char *type)
 {
-    static const char *const marks[] = {"\"NA\"",   "\"N/A\"",  "\"n/a\"", "\"#N/A\"", "\"NULL\"",
-                                        "\"null\"", "\"None\"", "\"NaN\"", "\"nan\"",  "\"\\N\"",
-                                        "\"-\"",    "\"?\"",    "\".\"",   "\"#NV\""};
+    char value[sizeof d->name.text + sizeof "':timestamp'"];
 
-    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
-        if (strcmp(quoted, marks[i]) == 0) return true;
-    return false;
+    (void)snprintf(value, sizeof value, "'%.*s:%s'", (int)strlen(d->name.text) - 2,
+                   d->name.text + 1, type);
+    return sdb__import_option(d->options, "types", value);
 }
 
-/* Says which cell kept a mostly typed column from having that type. */
-static void explain_text(struct decision *d)
+#define TYPE_OPTION(d, type) (type_option((d), (type)).text)
+
+/* The first cell that is not of the class `top`; NULL if there is none. */
+static const struct example *first_misfit(const struct column_profile *p, unsigned top)
+{
+    const struct example *first = NULL;
+
+    for (unsigned i = 0; i < CLASSES; i++)
+        if (i != top && p->counts[i] && (!first || p->firsts[i].line < first->line))
+            first = &p->firsts[i];
+    return first;
+}
+
+/* As TEXT, the numbers or dates of such a column would sort and add up wrongly. */
+static sdb_status fail_mixed_column(const struct decision *d, const char *noun,
+                                    const struct example *misfit)
+{
+    const sdb_import_options *o = d->options;
+    const unsigned long long line = misfit->line;
+    struct phrase value = misfit->quoted;
+
+    if (strcmp(value.text, d->name.text) == 0)
+        return IMPORT_FAIL(o, SDB_INVALID, "line %llu repeats the header among the %s of column "
+                           "%s; remove it, or use %s to keep it", line, noun, d->name.text,
+                           TYPE_OPTION(d, "text"));
+    if (d->column->profile.texts == TEXT_AMOUNT)
+        return IMPORT_FAIL(o, SDB_INVALID, "column %s has a currency, as in %s on line %llu; use "
+                           "%s to drop it, or %s to keep it", d->name.text, value.text, line,
+                           TYPE_OPTION(d, "decimal"), TYPE_OPTION(d, "text"));
+    if (o->null_text)
+        return IMPORT_FAIL(o, SDB_INVALID, "column %s is ambiguous: it has %s, but line %llu has "
+                           "%s; correct that, or use %s to keep it", d->name.text, noun, line,
+                           value.text, TYPE_OPTION(d, "text"));
+    value.text[0] = value.text[strlen(value.text) - 1] = '\'';
+    return IMPORT_FAIL(o, SDB_INVALID, "column %s is ambiguous: it has %s, but line %llu has %s; "
+                       "use %s if that means a missing value, or %s to keep it", d->name.text, noun,
+                       line, misfit->quoted.text, OPTION(o, "null", value.text),
+                       TYPE_OPTION(d, "text"));
+}
+
+/* A column of mixed cells is TEXT, unless it is meant to have numbers or dates. */
+static sdb_status check_text(const struct decision *d)
 {
     static const char *const nouns[] = {"numbers", "dates", "booleans", "blobs", "JSON values",
                                         "times"};
     const struct column_profile *p = &d->column->profile;
-    const struct example *cause = NULL;
-    uint64_t total = p->counts[CLASS_TEXT];
+    uint64_t typed = 0;
     unsigned top = 0;
 
+    if (!d->is_final || d->column->is_undecided || p->is_text) return SDB_OK;
     for (unsigned i = 0; i < CLASS_TEXT; i++) {
-        total += p->counts[i];
+        typed += p->counts[i];
         if (p->counts[i] > p->counts[top]) top = i;
     }
-    for (unsigned i = 0; i < CLASSES; i++)
-        if (i != top && p->counts[i] && (!cause || p->firsts[i].line < cause->line))
-            cause = &p->firsts[i];
-    if (!cause || (top == CLASS_CLOCK && !(d->options->flags & SDB_IMPORT_TIME_TYPES))) return;
-    if (p->counts[top] && is_missing_mark(cause->quoted.text)) {
-        struct phrase value = cause->quoted;
+    const bool has_only_marks = p->texts && !(p->texts & (TEXT_WORD | TEXT_CODE)) &&
+                                p->counts[top] == typed && (typed || p->texts & TEXT_AMOUNT);
+    /* Integers beside 007 or 12a are codes themselves. */
+    const bool is_quantity =
+        top == CLASS_MOMENT || (top == CLASS_NUMBER && (p->fraction || !(p->texts & TEXT_CODE)));
+    const struct example *misfit = first_misfit(p, top);
 
-        value.text[0] = value.text[strlen(value.text) - 1] = '\'';
-        EXPLAIN(d,
-                "is TEXT: it has %s, but line %llu has %s; if that means a missing value, use %s",
-                nouns[top], (unsigned long long)cause->line, cause->quoted.text,
-                OPTION(d->options, "null", value.text));
-    } else if (p->counts[top] * 2 >= total) {
-        EXPLAIN(d, "is TEXT: it has %s such as %s, but line %llu has %s", nouns[top],
-                p->firsts[top].quoted.text, (unsigned long long)cause->line, cause->quoted.text);
-    } else if (p->has_unit) {
-        EXPLAIN(d, "is TEXT, because its numbers have a unit: line %llu has %s (%s drops a "
-                "currency)", (unsigned long long)p->firsts[CLASS_TEXT].line,
-                p->firsts[CLASS_TEXT].quoted.text, OPTION(d->options, "types", "NAME:real"));
-    }
+    if (misfit && (has_only_marks ||
+                   (is_quantity && p->counts[top] * 2 >= typed + p->counts[CLASS_TEXT])))
+        return fail_mixed_column(d, nouns[top], misfit);
+    return SDB_OK;
 }
 
 /* ---- numbers ------------------------------------------------------------------------------ */
@@ -136,11 +166,13 @@ static sdb_status choose_mark(const struct decision *d, unsigned *out_mark)
 {
     const struct column_profile *p = &d->column->profile;
     const bool has_only_points = p->doubtful == MARK_POINT;
+    const bool expects_point =
+        d->separator == ',' || (d->separator != ';' && (d->column->wanted == SDB_READER_REAL ||
+                                                        d->column->wanted == SDB_READER_DECIMAL));
 
     if (is_single(p->marks))
         *out_mark = p->marks;
-    else if (!p->doubtful ||
-             (has_only_points && d->separator != ';' && !(d->marks & MARK_COMMA)))
+    else if (!p->doubtful || (has_only_points && expects_point && !(d->marks & MARK_COMMA)))
         *out_mark = MARK_POINT;
     else if (is_single(d->marks) && !(has_only_points && d->separator == ','))
         *out_mark = d->marks;
@@ -168,37 +200,14 @@ static bool is_identifier(const struct decision *d)
 static void explain_mark(struct decision *d, unsigned mark)
 {
     const struct column_profile *p = &d->column->profile;
-    const bool is_guess = p->doubtful && !is_single(p->marks);
 
     if (d->options->decimal) return;
     if (mark == MARK_COMMA)
         EXPLAIN(d, "is read with a decimal comma, like 1.234,5 (%s)",
                 OPTION(d->options, "decimal", "point|comma"));
-    else if (p->doubtful & MARK_COMMA || (is_guess && d->separator != ','))
+    else if (p->doubtful & MARK_COMMA)
         EXPLAIN(d, "is read with a decimal point, like 1,234.5 (%s)",
                 OPTION(d->options, "decimal", "point|comma"));
-}
-
-/* A spreadsheet saves a date without a format as the number of days since 1899-12-30. */
-static void explain_serial_dates(struct decision *d)
-{
-    enum { YEAR_1990 = 32874, YEAR_2050 = 54789 };
-    static const char *const words[] = {"date", "datum", "day", "time", "timestamp", "at"};
-    const struct column_profile *p = &d->column->profile;
-    const char *name = d->column->name;
-    size_t last = strlen(name), first = 0;
-
-    if (p->first_number < YEAR_1990 || p->first_number > YEAR_2050) return;
-    while (ascii_is_alpha(name[first])) first++;
-    while (last && ascii_is_alpha(name[last - 1])) last--;
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        if (ascii_casecmp(name + last, words[i]) != 0 &&
-            (strlen(words[i]) != first || ascii_ncasecmp(name, words[i], first) != 0))
-            continue;
-        EXPLAIN(d, "has numbers such as %s, which may be a spreadsheet's serial dates; "
-                "datetime(x + 2415018.5) converts those", p->firsts[CLASS_NUMBER].quoted.text);
-        return;
-    }
 }
 
 static sdb_status decide_number(struct decision *d, struct column_format *format)
@@ -216,17 +225,16 @@ static sdb_status decide_number(struct decision *d, struct column_format *format
     explain_mark(d, mark);
     format->mark = (uint8_t)mark;
     if (format->type == SDB_READER_REAL && p->number_traits & NUMBER_WIDE &&
-        (!format->keeps_integers || p->fraction & mark || p->number_traits & NUMBER_OVERFLOW))
-        EXPLAIN(d, "has long numbers, which its type rounds to %d digits", DBL_DIG);
+        (!format->keeps_integers || p->fraction & mark || p->number_traits & NUMBER_OVERFLOW) &&
+        !d->column->may_round)
+        return IMPORT_FAIL(d->options, SDB_INVALID, "column %s has long numbers, which its type "
+                           "would round to %d digits; make it DECIMAL, or use %s to round them",
+                           d->name.text, DBL_DIG, TYPE_OPTION(d, "real"));
     if (d->column->wanted != TYPE_INFERRED) return SDB_OK;
-    explain_serial_dates(d);
     format->type = p->fraction & mark ? SDB_READER_REAL : SDB_READER_INTEGER;
     inexact = format->type == SDB_READER_REAL ? NUMBER_WIDE | NUMBER_PADDED : NUMBER_OVERFLOW;
     if (!(p->number_traits & inexact)) return SDB_OK;
     format->type = p->number_traits & NUMBER_INFINITE ? SDB_READER_TEXT : SDB_READER_DECIMAL;
-    if (p->number_traits & inexact & ~(unsigned)NUMBER_PADDED)
-        EXPLAIN(d, "is %s, to keep all the digits of its long numbers",
-                sdb_reader_type_name((sdb_reader_type)format->type));
     return SDB_OK;
 }
 
@@ -265,11 +273,17 @@ static sdb_status decide_moment(struct decision *d, struct column_format *format
         return SDB_OK;
     if (is_inferred && traits & MOMENT_ZONED && traits & MOMENT_LOCAL) {
         EXPLAIN(d, "is TEXT, because only some of its times have a UTC offset; to take the others "
-                "as UTC, use %s", OPTION(d->options, "types", "NAME:timestamp"));
+                "as UTC, use %s", TYPE_OPTION(d, "timestamp"));
         return SDB_OK;
     }
     TRY(choose_order(d, &order));
-    format->order = (uint8_t)order;
+    if (d->column->profile.unsure & order && !d->options->century)
+        return IMPORT_FAIL(d->options, SDB_INVALID, "column %s is ambiguous: it has two-digit "
+                           "years between %d and %d; use %s or %s for those", d->name.text,
+                           UNSURE_YEAR_FIRST, UNSURE_YEAR_LAST,
+                           OPTION(d->options, "century", "1900"),
+                           OPTION(d->options, "century", "2000"));
+    format->order = (uint8_t)(d->options->century == 1900 ? order | ORDER_IN_1900 : order);
     if (is_inferred) format->type = traits & MOMENT_TIME ? SDB_READER_TIMESTAMP : SDB_READER_DATE;
     if (is_inferred && traits & MOMENT_ZONED && d->options->flags & SDB_IMPORT_TIME_TYPES)
         format->type = SDB_READER_TIMESTAMPTZ;
@@ -277,12 +291,6 @@ static sdb_status decide_moment(struct decision *d, struct column_format *format
         EXPLAIN(d, "is read with the %s first (%s)",
                 order == ORDER_DMY ? "day" : order == ORDER_MDY ? "month" : "year",
                 OPTION(d->options, "date-order", "dmy|mdy|ymd"));
-    if (traits & MOMENT_SHORT_YEAR)
-        EXPLAIN(d, "has two-digit years, which are read as 1969 to 2068 (%s keeps the text)",
-                OPTION(d->options, "types", "NAME:text"));
-    if (traits & MOMENT_SHIFTED)
-        EXPLAIN(d, "is converted to UTC (%s keeps the offsets)",
-                OPTION(d->options, "types", "NAME:text"));
     return SDB_OK;
 }
 
@@ -295,7 +303,7 @@ static void decide_clock(struct decision *d, struct column_format *format)
     else
         EXPLAIN(d, "is TEXT, because values like %s may be durations or scores; if they are times "
                 "of day, use %s", p->firsts[CLASS_CLOCK].quoted.text,
-                OPTION(d->options, "types", "NAME:time"));
+                TYPE_OPTION(d, "time"));
 }
 
 /* ---- all columns -------------------------------------------------------------------------- */
@@ -318,15 +326,15 @@ static sdb_status decide(struct decision *d, struct column_format *format)
     if (class == CLASS_BLOB) format->type = SDB_READER_BLOB;
     if (class == CLASS_NESTED) format->type = SDB_READER_JSON;
     if (class == CLASS_CLOCK && d->options->flags & SDB_IMPORT_TIME_TYPES) decide_clock(d, format);
-    if (class == CLASS_TEXT) explain_text(d);
-    return SDB_OK;
+    return class == CLASS_TEXT ? check_text(d) : SDB_OK;
 }
 
 sdb_status sdb__columns_decide(struct reader_column *columns, unsigned count,
                                const sdb_import_options *options, char separator, bool is_final,
                                bool *out_has_changed)
 {
-    struct decision d = {options, separator, .notices_left = is_final ? NOTICES_MAX + 1 : 0};
+    struct decision d = {options, separator, is_final,
+                         .notices_left = is_final ? NOTICES_MAX + 1 : 0};
 
     *out_has_changed = false;
     if (!count) return SDB_OK;

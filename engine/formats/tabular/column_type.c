@@ -35,6 +35,16 @@ bool sdb__profile_is_empty(const struct column_profile *p)
 
 /* ---- parsing ------------------------------------------------------------------------------ */
 
+bool sdb__is_missing_mark(const char *text, size_t size)
+{
+    static const char *const marks[] = {"NA",  "N/A", "n/a", "#N/A", "NULL", "null", "None",
+                                        "NaN", "nan", "\\N", "-",    "?",    ".",    "#NV"};
+
+    for (size_t i = 0; size <= strlen("None") && i < sizeof marks / sizeof *marks; i++)
+        if (size == strlen(marks[i]) && memcmp(text, marks[i], size) == 0) return true;
+    return false;
+}
+
 static bool is_blob(const struct text_cell *cell)
 {
     if (cell->size % 2 || cell->text[0] != '\\' || cell->text[1] != 'x') return false;
@@ -51,15 +61,15 @@ static bool parse_truth(const struct text_cell *cell, bool is_expected, struct p
     return truth >= 0;
 }
 
-/* A number with a currency before or after it; with `allows_percent`, also a percentage. */
-static bool parse_amount(struct text_cell cell, bool allows_percent, struct number *out)
+/* A number with a currency before or after it. */
+static bool parse_amount(struct text_cell cell, struct number *out)
 {
-    static const char *const units[] = {"%", "$", "€", "£", "¥", "EUR", "USD", "CHF", "GBP"};
+    static const char *const units[] = {"$", "€", "£", "¥", "EUR", "USD", "CHF", "GBP"};
     const bool is_negative = *cell.text == '-';
 
     if (cell.size > NUMBER_TEXT_MAX) return false;
     if (is_negative) cell.text++, cell.size--;
-    for (size_t i = !allows_percent; i < sizeof units / sizeof *units; i++) {
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
         const uint32_t size = (uint32_t)strlen(units[i]);
         struct text_cell rest = {cell.text, cell.size - size, cell.kind, false};
 
@@ -123,7 +133,7 @@ static enum cell_class parse(const struct reader_column *c, const struct text_ce
         return CLASS_MOMENT;
     if (parse_truth(cell, false, out)) return CLASS_TRUTH;
     if (sdb__clock_parse(cell->text, cell->size, &out->moment)) return CLASS_CLOCK;
-    if (c->is_requested && parse_amount(*cell, false, &out->number)) return CLASS_NUMBER;
+    if (c->is_requested && parse_amount(*cell, &out->number)) return CLASS_NUMBER;
     return is_blob(cell) ? CLASS_BLOB : CLASS_TEXT;
 }
 
@@ -155,16 +165,17 @@ static APART void set_example(struct example *example, const struct text_cell *c
     *example = (struct example){line, sdb__import_excerpt(cell->text, cell->size)};
 }
 
-static APART void note_first_of_class(struct column_profile *p, unsigned class,
-                                      const struct text_cell *cell, const struct number *n,
-                                      uint64_t line)
+static unsigned kind_of_text(const struct text_cell *cell)
 {
+    const char *last = cell->text + cell->size - 1;
     struct number amount;
 
-    set_example(&p->firsts[class], cell, line);
-    if (class == CLASS_TEXT) p->has_unit = cell->size && parse_amount(*cell, true, &amount);
-    if (class == CLASS_NUMBER)
-        p->first_number = sdb__number_real(n, cell->text, cell->size, MARK_POINT);
+    if (!cell->size || cell->kind == CELL_LITERAL) return TEXT_CODE;
+    if (sdb__is_missing_mark(cell->text, cell->size)) return TEXT_MISSING;
+    if (*cell->text == '#' && (*last == '!' || *last == '?')) return TEXT_WORD;
+    for (const char *at = cell->text; at <= last; at++)
+        if (ascii_is_digit(*at)) return parse_amount(*cell, &amount) ? TEXT_AMOUNT : TEXT_CODE;
+    return TEXT_WORD;
 }
 
 void sdb__profile_add(struct column_profile *p, const struct text_cell *cell,
@@ -186,15 +197,19 @@ void sdb__profile_add(struct column_profile *p, const struct text_cell *cell,
         is_doubtful = m->traits & MOMENT_ORDERED;
         p->orders &= m->orders;
         p->moment_traits |= m->traits;
+        p->unsure |= m->unsure;
     } else if (class == CLASS_CLOCK) {
         p->has_clock |= m->is_clock;
     } else if (class == CLASS_NUMBER || class == CLASS_MOMENT) {
         class = CLASS_TEXT;
     }
     if (is_doubtful && !p->doubt.line) set_example(&p->doubt, cell, line);
-    if (SELDOM(!p->counts[class]++)) note_first_of_class(p, class, cell, n, line);
-    if (class == CLASS_TEXT && p->counts[class] == TEXTS_BEYOND_DOUBT)
-        p->is_text = cell_count(p) < 2 * p->counts[class];
+    if (SELDOM(!p->counts[class]++)) set_example(&p->firsts[class], cell, line);
+    if (class != CLASS_TEXT) return;
+    /* After a code, the other kinds decide nothing. */
+    if (!(p->texts & TEXT_CODE)) p->texts |= (uint8_t)kind_of_text(cell);
+    if (p->counts[class] == TEXTS_BEYOND_DOUBT)
+        p->is_text = p->texts & (TEXT_WORD | TEXT_CODE) && cell_count(p) < 2 * p->counts[class];
 }
 
 /* Everything that decides how a cell is added, or that only the first of its kind sets. */
@@ -206,7 +221,7 @@ static bool has_same_state(const struct column_profile *a, const struct column_p
            a->doubtful == b->doubtful && a->number_traits == b->number_traits &&
            a->moment_traits == b->moment_traits && a->has_clock == b->has_clock &&
            a->is_text == b->is_text && a->has_blank == b->has_blank &&
-           a->doubt.line == b->doubt.line;
+           a->texts == b->texts && a->unsure == b->unsure && a->doubt.line == b->doubt.line;
 }
 
 bool sdb__profile_only_counted(const struct column_profile *before,

@@ -14,6 +14,13 @@ enum { TYPE_INFERRED = 255 }; /* in place of an sdb_reader_type */
 enum cell_class { CLASS_NUMBER, CLASS_MOMENT, CLASS_TRUTH, CLASS_BLOB, CLASS_NESTED, CLASS_CLOCK,
                   CLASS_TEXT, CLASSES };
 
+enum {
+    TEXT_MISSING = 1 << 0, /* a mark such as NA */
+    TEXT_AMOUNT = 1 << 1,  /* a number with a currency */
+    TEXT_WORD = 1 << 2,    /* other text without digits, or a spreadsheet's error */
+    TEXT_CODE = 1 << 3     /* other text with digits, such as 007 or 12a */
+};
+
 /* What a cell looks like. */
 struct parsed_cell {
     uint8_t class; /* enum cell_class */
@@ -33,14 +40,14 @@ struct example {
 struct column_profile {
     uint64_t counts[CLASSES];
     uint8_t marks, orders;   /* the conventions that fit all numbers and dates */
+    uint8_t unsure;          /* ORDER_…: those under which some date has an unsure century */
     uint8_t fraction;        /* MARK_…: those under which some number has a fraction */
     uint8_t doubtful;        /* MARK_…: the marks seen in numbers like 1,234 and 1.234 */
     uint8_t number_traits, moment_traits;
-    bool has_unit;           /* its first text is a number with a currency or percent sign */
     bool has_blank;          /* some cell is "" or only spaces, which is not counted */
     bool has_clock;          /* some time of day is unmistakably one */
+    uint8_t texts;           /* TEXT_…: the kinds of its text cells */
     bool is_text;            /* beyond doubt, so cells are no longer parsed */
-    double first_number;
     struct example firsts[CLASSES];
     struct example doubt;    /* the first cell that has several readings */
 };
@@ -49,7 +56,7 @@ struct column_profile {
 struct column_format {
     uint8_t type;  /* sdb_reader_type */
     uint8_t mark;  /* MARK_POINT or MARK_COMMA */
-    uint8_t order; /* one ORDER_… */
+    uint8_t order; /* one ORDER_…, and perhaps ORDER_IN_1900 */
     bool keeps_integers; /* of SDB_READER_REAL */
     bool is_dropped;
     bool is_empty; /* its type is inferred, but it has no values */
@@ -60,6 +67,7 @@ struct reader_column {
     struct column_format format;
     uint8_t wanted;    /* an sdb_reader_type, or TYPE_INFERRED */
     bool is_requested; /* `wanted` comes from the `types` option, not from a table */
+    bool may_round;    /* so may a REAL, because the user has chosen that type, or it is for COPY */
     bool is_optional;  /* it has no name, and is dropped if it stays empty */
     bool has_shape;    /* its arrays and objects are added to `shape` */
     bool is_undecided; /* its table does not know yet whether it holds numbers or codes */
@@ -108,7 +116,8 @@ static inline bool profile_knows_number(const struct column_profile *p, const st
 /* The same for a profile that has dates, and a result of sdb__moment_parse. */
 static inline bool profile_knows_moment(const struct column_profile *p, const struct moment *m)
 {
-    return !((p->orders & ~m->orders) | (m->traits & ~p->moment_traits));
+    return !((p->orders & ~m->orders) | (m->traits & ~p->moment_traits) |
+             (m->unsure & ~p->unsure));
 }
 
 /* Parses a cell that is trimmed and not empty. */
@@ -133,7 +142,8 @@ SDB_MUST_USE sdb_status sdb__cell_convert(struct column_format format, const str
 
 /*
  * Sets the format of every column from the profiles (column_decide.c). SDB_INVALID: a column is
- * ambiguous. `is_final`: report each guess. *out_has_changed: some format differs from before.
+ * ambiguous. `is_final`: the profiles are of the whole file. *out_has_changed: some format differs
+ * from before.
  */
 SDB_MUST_USE sdb_status sdb__columns_decide(struct reader_column *columns, unsigned count,
                                             const sdb_import_options *options, char separator,

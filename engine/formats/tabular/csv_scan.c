@@ -28,7 +28,7 @@
 struct scanner {
     struct csv_dialect dialect;
     struct byte_set special;   /* separator, quote and line ends */
-    struct byte_set in_quotes; /* quote and line ends */
+    struct byte_set in_quotes; /* quote, escape and line ends */
     const char *begin, *end;
     bool is_last;
     struct csv_row *row;
@@ -101,6 +101,8 @@ static enum scan_result scan_stray(const struct scanner *s, const char *open, co
 {
     const char *at = stray + 1, *separator = NULL, *inner = stray;
 
+    if (s->dialect.escape || (s->dialect.refuses_backslash && stray[-1] == '\\'))
+        return reject(s, "unexpected text after a closing quote");
     s->row->has_stray_quote = true;
     for (; (at = mask_find(at, s->end, s->special)) < s->end && !is_line_end(s, *at); at++) {
         if (*at == s->dialect.separator) {
@@ -134,7 +136,10 @@ static APART enum scan_result scan_quoted(const struct scanner *s, const char *o
     bool is_escaped = false;
 
     for (; (at = mask_find(at, s->end, s->in_quotes)) < s->end; at++) {
-        if (*at != s->dialect.quote) {
+        if (*at == s->dialect.escape) {
+            is_escaped = true;
+            at += at + 1 < s->end && (at[1] == *at || at[1] == s->dialect.quote);
+        } else if (*at != s->dialect.quote) {
             lines += *at != '\r' || at[1] != '\n' || s->dialect.line_end;
         } else if (at + 1 < s->end && at[1] == s->dialect.quote) {
             is_escaped = true;
@@ -169,8 +174,8 @@ static APART bool opens_cell(const struct scanner *s, const char *start, const c
     while (before > start && before[-1] == ' ') before--;
     if (before > start) return false;
     while ((at = mask_find(at + 1, s->end, s->in_quotes)) + 1 < s->end &&
-           *at == s->dialect.quote && at[1] == s->dialect.quote)
-        at++;
+           (*at == s->dialect.escape || (*at == s->dialect.quote && at[1] == *at)))
+        at += at[1] == *at || at[1] == s->dialect.quote;
     return at < s->end && *at == s->dialect.quote && ends_cell(s, skip_padding(s, at + 1));
 }
 
@@ -227,7 +232,8 @@ static INLINE enum scan_result scan_row(const struct scanner *s)
         } else if (at == end || *at != quote || !quote) {
             *cell++ = last_cell(s, start, at);
             break;
-        } else if (at == start && (stop = pass_simple_quoted(s, &b, special)) != NULL) {
+        } else if (at == start && !s->dialect.escape &&
+                   (stop = pass_simple_quoted(s, &b, special)) != NULL) {
             *cell++ = make_cell(start + 1, stop - 1, CELL_QUOTED);
             if (*(at = stop) != separator) break;
         } else if (opens_cell(s, start, at)) {
@@ -257,18 +263,37 @@ enum scan_result sdb__csv_scan(const struct csv_dialect *dialect, const char *at
     const char first = (char)(dialect->line_end ? dialect->line_end : '\n');
     const char second = (char)(dialect->line_end ? dialect->line_end : '\r');
     const char quote = (char)(dialect->quote ? dialect->quote : first);
+    const char escape = (char)(dialect->escape ? dialect->escape : quote);
     const struct scanner s = {*dialect, {{dialect->separator, quote, first, second}},
-                              {{quote, quote, first, second}}, at, end, is_last, row};
+                              {{quote, escape, first, second}}, at, end, is_last, row};
 
     *row = (struct csv_row){.cells = row->cells};
     return scan_row(&s);
 }
 
-void sdb__csv_unescape(struct text_cell *cell, char quote, char *to)
+/* An escape before any other character is text, as in C:\temp. Returns the new size. */
+static uint32_t remove_escapes(const struct text_cell *cell, const struct csv_dialect *d, char *to)
 {
-    const char *at = cell->text, *const end = at + cell->size;
+    uint32_t size = 0;
+
+    for (const char *at = cell->text, *end = at + cell->size; at < end; at++) {
+        if (at + 1 < end && (*at == d->escape || *at == d->quote))
+            at += at[1] == *at || at[1] == d->quote ||
+                  (*at == d->escape && (at[1] == '\n' || at[1] == '\r'));
+        to[size++] = *at;
+    }
+    return size;
+}
+
+void sdb__csv_unescape(struct text_cell *cell, const struct csv_dialect *dialect, char *to)
+{
+    const char *at = cell->text, *const end = at + cell->size, quote = dialect->quote;
     size_t size = 0;
 
+    if (dialect->escape) {
+        *cell = (struct text_cell){to, remove_escapes(cell, dialect, to), cell->kind, false};
+        return;
+    }
     while (at < end) {
         const char *found = cell->is_escaped ? memchr(at, quote, (size_t)(end - at)) : NULL;
         const size_t kept = (size_t)((found ? found + 1 : end) - at);

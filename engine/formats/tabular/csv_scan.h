@@ -11,6 +11,8 @@ struct csv_dialect {
     char separator;
     char quote;    /* 0: none */
     char line_end; /* 0: LF, CR LF or CR */
+    char escape;   /* in a quoted cell, it precedes a quote, a line end or itself; 0: none */
+    bool refuses_backslash; /* a stray quote after a backslash is malformed */
     /* If not 0, the row is known to end with its line, and only so many cells are split off. */
     uint16_t cells_wanted;
 };
@@ -33,7 +35,7 @@ struct csv_row {
 enum scan_result sdb__csv_scan(const struct csv_dialect *dialect, const char *at, const char *end,
                                bool is_last, struct csv_row *row);
 
-/* Writes a cell's text with doubled quotes halved to `to`, which may be the text itself. */
-void sdb__csv_unescape(struct text_cell *cell, char quote, char *to);
+/* Writes a cell's text without its escapes to `to`, which may be the text itself. */
+void sdb__csv_unescape(struct text_cell *cell, const struct csv_dialect *dialect, char *to);
 
 #endif

@@ -27,6 +27,10 @@ struct shape {
     unsigned typed;         /* numbers and dates */
     unsigned periods;       /* years and dates, which may name columns */
     unsigned mixed;         /* other cells that hold another separator */
+    bool is_comment;        /* it starts with '#' and more text */
+    bool is_prose;          /* a space follows its first separator */
+    bool has_missing_mark;  /* such as NA */
+    bool has_stray_quote;
     bool is_bad, follows_gap, is_one_number;
     bool is_labelled;       /* it starts with '#', or its first cell ends with ':' */
     bool starts_empty, starts_typed, ends_empty;
@@ -48,6 +52,7 @@ struct candidate {
     bool has_columns; /* its first row has more than one */
     int score;
     unsigned mixed;
+    unsigned quote_faults; /* rows that are malformed or uneven, or have stray quotes */
     bool splits_numbers; /* in one column, it would cut numbers such as 2,50 in two */
 };
 
@@ -65,8 +70,10 @@ static void note_cell(struct shape *shape, struct text_cell cell, unsigned colum
         is_typed = false;
     shape->filled++;
     shape->typed += is_typed;
+    shape->has_missing_mark |= sdb__is_missing_mark(cell.text, cell.size);
     if (!column) {
         shape->starts_typed = is_typed;
+        shape->is_comment = *cell.text == '#' && cell.size > 1;
         shape->is_labelled = *cell.text == '#' || cell.text[cell.size - 1] == ':';
     }
     for (const char *other = separators; !is_typed && cell.kind == CELL_PLAIN && *other; other++)
@@ -79,6 +86,8 @@ static void note_row(struct sample *s, const struct csv_row *row, struct shape *
     struct number number;
 
     shape->count = row->count;
+    shape->has_stray_quote = row->has_stray_quote;
+    shape->is_prose = row->count > 1 && row->cells[1].size && *row->cells[1].text == ' ';
     shape->starts_empty = !cell_trimmed(row->cells[0]).size;
     shape->ends_empty = !cell_trimmed(*last).size;
     for (unsigned i = 0; i < row->count; i++) {
@@ -150,11 +159,21 @@ static bool has_typed_names(const struct sample *s, unsigned h)
     return names_periods(&s->rows[h]) && h + 1 < s->count && !names_periods(&s->rows[h + 1]);
 }
 
+/* A row like #id,name may be the header itself, so row `h` must be the better one. */
+static bool is_comment_above(const struct sample *s, unsigned i, unsigned h)
+{
+    const struct shape *row = &s->rows[i], *header = &s->rows[h];
+
+    if (!row->is_comment || header->is_comment || header->has_missing_mark) return false;
+    if (row->typed || (row->is_prose && !header->is_prose)) return true;
+    return h + 1 < s->count && header[1].typed && header->filled >= header[1].filled;
+}
+
 static bool is_title(const struct sample *s, unsigned i, unsigned h)
 {
     const struct shape *row = &s->rows[i], *header = &s->rows[h];
 
-    if (row->is_labelled && !fits(row, header)) return true;
+    if ((row->is_labelled && !fits(row, header)) || is_comment_above(s, i, h)) return true;
     if (row->is_bad) return row->count == 0 && header->follows_gap;
     if (row->filled >= header->filled) return false;
     /* ",value" is the header of a table with row labels. */
@@ -262,12 +281,15 @@ static struct candidate try_dialect(struct sample *s, struct csv_dialect dialect
     c.guess.lines = header->line;
     c.guess.title_offset = s->rows[0].offset;
     c.guess.looks_like_data = !c.guess.titles && looks_like_data(s);
+    c.guess.may_name_years = c.guess.looks_like_data && s->count > 1 && header->filled > 1 &&
+                             header->periods == header->filled && !header[1].periods;
     c.guess.has_unquoted_empty_cell = s->has_unquoted_empty_cell;
     c.guess.has_extra_cell = header + 1 < s->rows + s->count && header[1].count > header->count;
     c.has_columns = header->count > 1;
     c.score = fit.rows;
     for (const struct shape *row = header; row < s->rows + s->count; row++) {
         c.mixed += row->mixed;
+        c.quote_faults += row->is_bad || row->has_stray_quote || !fits(row, header);
         c.score -= 2 * row->has_bare_quote;
         numbers += row->is_one_number;
         others += row->count > 1 && !row->is_one_number;
@@ -290,17 +312,35 @@ static bool has_mixed_line_ends(const char *at, const char *end)
     return false;
 }
 
+/* Backslashes are escapes only if the sample is not valid without that. */
+static struct candidate try_escapes(struct sample *s, struct csv_dialect dialect)
+{
+    const struct candidate doubled = try_dialect(s, dialect);
+    struct candidate escaped;
+
+    if (!dialect.refuses_backslash || (doubled.guess.has_rows && !doubled.quote_faults) ||
+        !memmem(s->at, (size_t)(s->end - s->at), (const char[]){'\\', dialect.quote}, 2))
+        return doubled;
+    dialect.escape = '\\';
+    escaped = try_dialect(s, dialect);
+    return escaped.quote_faults < doubled.quote_faults && escaped.score >= doubled.score ? escaped
+                                                                                         : doubled;
+}
+
 /* A lone CR among LFs is a line end or part of a cell, whichever gives even rows. */
 static struct candidate try_separator(struct sample *s, char separator, bool has_lone_cr)
 {
     const sdb_import_options *o = s->options;
+    const bool may_escape = !(o->flags & (SDB_IMPORT_NO_QUOTES | SDB_IMPORT_NO_ESCAPE));
     struct csv_dialect dialect = {separator, (char)(o->flags & SDB_IMPORT_NO_QUOTES ? 0 : o->quote),
-                                  o->line_end, 0};
-    struct candidate any = try_dialect(s, dialect), only_lf;
+                                  o->line_end,
+                                  (char)(may_escape && o->escape != o->quote ? o->escape : 0),
+                                  .refuses_backslash = may_escape && !o->escape};
+    struct candidate any = try_escapes(s, dialect), only_lf;
 
     if (!has_lone_cr) return any;
     dialect.line_end = '\n';
-    only_lf = try_dialect(s, dialect);
+    only_lf = try_escapes(s, dialect);
     return only_lf.score > any.score ? only_lf : any;
 }
 

@@ -17,6 +17,7 @@ struct csv_guess {
     unsigned titles;      /* rows before it that are not blank */
     size_t title_offset;  /* of the first of those */
     bool looks_like_data; /* that row does not look like a header */
+    bool may_name_years;  /* unless its numbers, which are all years, name the columns */
     bool has_extra_cell;  /* the rows after it end with one more separator than it does */
     bool has_unquoted_empty_cell;
 };

@@ -12,6 +12,9 @@
 #include "engine/base/ascii.h"
 #include "engine/formats/tabular/text_decoder.h"
 
+static const char *const encoding_names[] = {[SDB_IMPORT_UTF8] = "UTF-8", "UTF-16LE", "UTF-16BE",
+                                             "Windows-1252"};
+
 sdb_status sdb__import_configure(const sdb_import_options *given, const char *path,
                                  sdb_import_options *out)
 {
@@ -35,6 +38,12 @@ sdb_status sdb__import_configure(const sdb_import_options *given, const char *pa
         (unsigned)out->date_order > SDB_IMPORT_YEAR_FIRST)
         return FAIL(SDB_INVALID, "sdb_import_options has an unknown format, codec, encoding or "
                     "date order");
+    if (!out->encoding_name) out->encoding_name = encoding_names[out->encoding];
+    if (out->century && out->century != 1900 && out->century != 2000)
+        return FAIL(SDB_INVALID, "the century must be 1900 or 2000");
+    if (out->escape && (out->escape == out->separator || out->escape == out->line_end ||
+                        strchr("\r\n", out->escape)))
+        return FAIL(SDB_INVALID, "the escape must differ from the separator and the line end");
     if (out->separator &&
         (out->separator == out->line_end || (!out->line_end && strchr("\r\n", out->separator)) ||
          (out->separator == out->quote && !(out->flags & SDB_IMPORT_NO_QUOTES))))
@@ -58,13 +67,7 @@ static const struct choice formats[] = {
 static const struct choice codecs[] = {
     {"none", SDB_IMPORT_UNCOMPRESSED}, {"gzip", SDB_IMPORT_GZIP}, {"zstd", SDB_IMPORT_ZSTD},
     {NULL, 0}};
-static const struct choice encodings[] = {
-    {"utf-8", SDB_IMPORT_UTF8},           {"utf8", SDB_IMPORT_UTF8},
-    {"utf-16", SDB_IMPORT_UTF16LE},       {"utf-16le", SDB_IMPORT_UTF16LE},
-    {"utf-16be", SDB_IMPORT_UTF16BE},     {"windows-1252", SDB_IMPORT_WINDOWS_1252},
-    {"cp1252", SDB_IMPORT_WINDOWS_1252},  {"latin-1", SDB_IMPORT_WINDOWS_1252},
-    {"latin1", SDB_IMPORT_WINDOWS_1252},  {"iso-8859-1", SDB_IMPORT_WINDOWS_1252},
-    {NULL, 0}};
+static const struct choice centuries[] = {{"1900", 1900}, {"2000", 2000}, {NULL, 0}};
 static const struct choice date_orders[] = {
     {"dmy", SDB_IMPORT_DAY_FIRST}, {"mdy", SDB_IMPORT_MONTH_FIRST}, {"ymd", SDB_IMPORT_YEAR_FIRST},
     {NULL, 0}};
@@ -81,6 +84,10 @@ struct setting {
     sdb_import_options *options;
     const char *name, *value;
 };
+
+/* The caller's struct may be that of an earlier release. */
+#define HAS_FIELD(options, field)                                                                  \
+    ((options)->size >= offsetof(sdb_import_options, field) + sizeof (options)->field)
 
 /* Compares names and words in any case, with '_' for '-'. */
 static bool is_word(const char *text, const char *word)
@@ -156,6 +163,7 @@ static sdb_status set_switch(const struct setting *s)
                     {"raw", SDB_IMPORT_RAW, 0},
                     {"pad-rows", SDB_IMPORT_RAGGED, 0},
                     {"keep-empty-rows", SDB_IMPORT_KEEP_EMPTY_ROWS, 0},
+                    {"skip-empty-rows", SDB_IMPORT_SKIP_EMPTY_ROWS, 0},
                     {"keep-going", SDB_IMPORT_KEEP_GOING, 0}};
     int is_on = 0;
 
@@ -182,10 +190,9 @@ static sdb_status set_choice(const struct setting *s)
     } else if (is_word(s->name, "decompress") || is_word(s->name, "compression")) {
         TRY(choose(s, codecs, "none, gzip or zstd", &value));
         o->codec = (sdb_import_codec)value;
-    } else if (is_word(s->name, "encoding")) {
-        TRY(choose(s, encodings, "utf-8, utf-16le, utf-16be or windows-1252 (convert others with "
-                   "iconv)", &value));
-        o->encoding = (sdb_import_encoding)value;
+    } else if (is_word(s->name, "century") && HAS_FIELD(o, century)) {
+        TRY(choose(s, centuries, "1900 or 2000", &value));
+        o->century = (unsigned)value;
     } else if (is_word(s->name, "date-order")) {
         TRY(choose(s, date_orders, "dmy, mdy or ymd", &value));
         o->date_order = (sdb_import_date_order)value;
@@ -201,6 +208,34 @@ static sdb_status set_choice(const struct setting *s)
     return SDB_OK;
 }
 
+static sdb_status set_encoding(const struct setting *s)
+{
+    struct text_decoder trial = {0};
+
+    TRY(sdb__decoder_open(&trial, s->value));
+    sdb__decoder_close(&trial);
+    if (HAS_FIELD(s->options, encoding_name)) {
+        s->options->encoding_name = s->value;
+        return SDB_OK;
+    }
+    for (unsigned i = SDB_IMPORT_UTF8; i <= SDB_IMPORT_WINDOWS_1252; i++) {
+        if (ascii_casecmp(s->value, encoding_names[i]) != 0) continue;
+        s->options->encoding = (sdb_import_encoding)i;
+        return SDB_OK;
+    }
+    return refuse(s, "utf-8, utf-16le, utf-16be or windows-1252 for options of this size");
+}
+
+/* The options `quote` and `escape`. */
+static sdb_status set_quoting(const struct setting *s, char *out, unsigned on, unsigned off)
+{
+    const bool is_none = !*s->value || is_word(s->value, "none");
+
+    s->options->flags = (s->options->flags & ~(on | off)) | (is_none ? off : on);
+    if (is_none) return SDB_OK;
+    return set_character(s, out);
+}
+
 sdb_status sdb_import_set(sdb_import_options *options, const char *name, const char *value)
 {
     const struct setting s = {options, name, value};
@@ -212,14 +247,17 @@ sdb_status sdb_import_set(sdb_import_options *options, const char *name, const c
     if (is_word(name, "separator") || is_word(name, "sep") || is_word(name, "delim") ||
         is_word(name, "delimiter"))
         return set_character(&s, &options->separator);
-    if (is_word(name, "skip-footer")) return read_count(&s, false, &options->skip_footer);
-    if (is_word(name, "skip")) {
+    if (is_word(name, "encoding")) return set_encoding(&s);
+    if (is_word(name, "quote"))
+        return set_quoting(&s, &options->quote, SDB_IMPORT_QUOTES, SDB_IMPORT_NO_QUOTES);
+    if (is_word(name, "escape") && HAS_FIELD(options, escape))
+        return set_quoting(&s, &options->escape, 0, SDB_IMPORT_NO_ESCAPE);
+    if (is_word(name, "skip-footer")) {
+        TRY(read_count(&s, false, &options->skip_footer));
+        options->flags |= SDB_IMPORT_NO_FOOTER;
+    } else if (is_word(name, "skip")) {
         TRY(read_count(&s, false, &options->skip));
         options->flags |= SDB_IMPORT_SKIP_IS_EXACT;
-    } else if (is_word(name, "quote") && (!*value || is_word(value, "none"))) {
-        options->flags |= SDB_IMPORT_NO_QUOTES;
-    } else if (is_word(name, "quote")) {
-        TRY(set_character(&s, &options->quote));
     } else if (is_word(name, "max-row-size")) {
         TRY(read_count(&s, true, &size));
         options->max_row_bytes = (size_t)size;
@@ -231,15 +269,14 @@ sdb_status sdb_import_set(sdb_import_options *options, const char *name, const c
         options->records = value;
     } else if (is_word(name, "sheet")) {
         options->sheet = value;
-    } else if (is_word(name, "range") &&
-               options->size >= offsetof(sdb_import_options, range) + sizeof options->range) {
+    } else if (is_word(name, "range") && HAS_FIELD(options, range)) {
         options->range = value;
     } else {
         return FAIL(SDB_INVALID, "unknown option %s; the options are format, separator, quote, "
-                    "line_end, encoding, decompress, skip, skip_footer, header, trim, decimal, "
-                    "date_order, null, types, all_varchar, records, sheet, range, raw, pad_rows, "
-                    "keep_empty_rows, keep_going, max_row_size, nested, filename and "
-                    "hive_partitioning",
+                    "escape, line_end, encoding, decompress, skip, skip_footer, header, trim, "
+                    "decimal, date_order, century, null, types, all_varchar, records, sheet, "
+                    "range, raw, pad_rows, keep_empty_rows, skip_empty_rows, keep_going, "
+                    "max_row_size, nested, filename and hive_partitioning",
                     EXCERPT(name, strlen(name)));
     }
     return SDB_OK;
@@ -269,7 +306,7 @@ struct phrase sdb__import_option(const sdb_import_options *options, const char *
 {
     const bool is_negated = strncmp(name, "no-", 3) == 0;
     /* Counts are not quoted, and some values have their quotes already. */
-    const char *quote = value && !strchr("0123456789N'", *value) ? "'" : "";
+    const char *quote = value && !strchr("0123456789'", *value) && strcmp(value, "N") ? "'" : "";
     struct phrase p;
 
     if (!(options->flags & SDB_IMPORT_SQL_MESSAGES)) {
@@ -278,8 +315,9 @@ struct phrase sdb__import_option(const sdb_import_options *options, const char *
         return p;
     }
     if (!value) value = is_negated ? "false" : "true";
-    /* NULL is a keyword. */
+    /* These two are keywords. */
     if (strcmp(name, "null") == 0) name = "\"null\"";
+    if (strcmp(name, "escape") == 0) name = "\"escape\"";
     (void)snprintf(p.text, sizeof p.text, "%s=%s%s%s", name + (is_negated ? 3 : 0), quote, value,
                    quote);
     for (char *at = p.text; *at && *at != '='; at++)
@@ -339,5 +377,6 @@ bool sdb__path_has_extension(const char *path, const char *extension)
 
 bool sdb__path_is_geojson(const char *path)
 {
-    return sdb__path_has_extension(path, ".geojson") || sdb__path_has_extension(path, ".geojsonl");
+    return sdb__path_has_extension(path, ".geojson") ||
+           sdb__path_has_extension(path, ".geojsonl") || sdb__path_has_extension(path, ".geojsons");
 }

@@ -22,6 +22,10 @@ SDB_MUST_USE sdb_status sdb__import_configure(const sdb_import_options *given, c
 void sdb__import_notify(const sdb_import_options *options, sdb_import_notice kind,
                         const char *format, ...) __attribute__((format(printf, 3, 4), cold));
 
+/* How the file was read. A doubt about that is an error, never a notice. */
+#define IMPORT_DESCRIBE(options, ...)                                                              \
+    sdb__import_notify((options), SDB_NOTICE_DETECTED, __VA_ARGS__)
+/* What an option has done. */
 #define IMPORT_WARN(options, ...) sdb__import_notify((options), SDB_NOTICE_WARNING, __VA_ARGS__)
 /* FAIL with "NAME: " before the message. */
 #define IMPORT_FAIL(options, status, ...)                                                          \

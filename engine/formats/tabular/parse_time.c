@@ -3,9 +3,9 @@
  * parse_time.c: dates and timestamps.
  *
  *     2024-01-31   2024/01/31   31.01.2024   1/31/24   31 Jan 2024   31-JAN-24   January 31, 2024
+ *     31. 1. 2024  2024. 01. 31.
  *
  * A time may follow after a T or a space: 7:30, 07:30:15.25, 7:30 PM, with Z, UTC or an offset.
- * Two-digit years are 1969 to 2068, as in POSIX.
  */
 #include "engine/formats/tabular/cell_parse.h"
 
@@ -15,7 +15,7 @@
 #include "engine/base/ascii.h"
 #include "engine/text/calendar.h"
 
-enum { DATE_BYTES = 10, TIMESTAMP_BYTES = 19, FRACTION_DIGITS_MAX = 9, CENTURY_PIVOT = 69 };
+enum { DATE_BYTES = 10, TIMESTAMP_BYTES = 19, FRACTION_DIGITS_MAX = 9 };
 
 struct cursor {
     const char *at, *end;
@@ -86,15 +86,25 @@ static inline bool exists(struct date d)
     return d.month != 2 || d.day < 29 || (d.year % 4 == 0 && (d.year % 100 || d.year % 400 == 0));
 }
 
-static struct date date_of(const struct moment *m, unsigned order)
+static struct date date_of(const struct moment *m, unsigned order_and_century)
 {
+    const unsigned order = order_and_century & ORDER_ANY;
+    const unsigned pivot =
+        order_and_century & ORDER_IN_1900 ? UNSURE_YEAR_FIRST : UNSURE_YEAR_LAST + 1;
     const uint16_t *f = m->fields;
     struct date d = {f[0], f[1], f[2]};
 
     if (m->traits & MOMENT_ORDERED && order != ORDER_YMD)
         d = order == ORDER_DMY ? (struct date){f[2], f[1], f[0]} : (struct date){f[2], f[0], f[1]};
-    if (m->traits & MOMENT_SHORT_YEAR) d.year += d.year < CENTURY_PIVOT ? 2000 : 1900;
+    if (m->traits & MOMENT_SHORT_YEAR) d.year += d.year < pivot ? 2000 : 1900;
     return d;
+}
+
+static void note_unsure_century(struct moment *m)
+{
+    for (unsigned order = ORDER_DMY; order <= ORDER_YMD; order *= 2)
+        if (date_of(m, order).year != date_of(m, order | ORDER_IN_1900).year)
+            m->unsure |= (uint8_t)order;
 }
 
 /* The fields are the year, month and day. */
@@ -143,6 +153,7 @@ static bool take_date(struct cursor *c, unsigned preferred, struct moment *m)
 {
     unsigned digits[3] = {take_number(c, 4, &m->fields[0])};
     uint16_t month, day = m->fields[0];
+    bool is_spaced, has_final_dot;
     char mark;
 
     if (!digits[0]) {
@@ -153,17 +164,22 @@ static bool take_date(struct cursor *c, unsigned preferred, struct moment *m)
     }
     if (c->end - c->at < 2 || !*c->at || !strchr("-/. ", *c->at) || digits[0] == 3) return false;
     mark = *c->at++;
-    if (mark == '.' && take(c, ' ')) mark = ' ';
+    is_spaced = mark == '.' && take(c, ' ');
     if (c->at < c->end && ascii_is_alpha(*c->at) && digits[0] <= 2) {
+        if (is_spaced) mark = ' ';
         month = take_month(c);
         return month && (mark == '.' || take(c, mark)) && take_last_year(c, month, day, m);
     }
     digits[1] = take_number(c, 2, &m->fields[1]);
     if (mark == ' ' || !digits[1] || !take(c, mark)) return false;
+    is_spaced |= mark == '.' && take(c, ' ');
     digits[2] = take_number(c, digits[0] == 4 ? 2 : 4, &m->fields[2]);
+    /* 1.2.10. is the number of a section. */
+    has_final_dot = mark == '.' && (digits[0] == 4 || digits[2] == 4) && take(c, '.');
     if (digits[0] < 4) return accept_ordered(m, digits, mark, preferred);
     /* 2024.1.2 is a version, too. */
-    return (mark != '.' || digits[1] + digits[2] == 4) && accept_unordered(m);
+    return (mark != '.' || digits[1] + digits[2] == 4 || is_spaced || has_final_dot) &&
+           accept_unordered(m);
 }
 
 static bool take_offset(struct cursor *c, struct moment *m)
@@ -182,7 +198,6 @@ static bool take_offset(struct cursor *c, struct moment *m)
     if (take_number(c, 2, &hours) != 2) return false;
     if ((take(c, ':') || c->at < c->end) && take_number(c, 2, &minutes) != 2) return false;
     m->offset_minutes = (int16_t)((hours * 60 + minutes) * (is_west ? -1 : 1));
-    if (m->offset_minutes) m->traits |= MOMENT_SHIFTED;
     return hours < 24 && minutes < 60;
 }
 
@@ -258,6 +273,7 @@ static APART bool parse_any_moment(const char *text, size_t size, unsigned prefe
 
     *out = (struct moment){.traits = MOMENT_RESPELLED};
     if (!take_date(&c, preferred, out)) return false;
+    if (out->traits & MOMENT_SHORT_YEAR) note_unsure_century(out);
     if (c.at == c.end) return true;
     (void)take(&c, ',');
     if (!take(&c, 'T') && !take(&c, ' ')) return false;

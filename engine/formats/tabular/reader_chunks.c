@@ -5,9 +5,9 @@
  * A line end may be inside a quoted cell or a JSON value, so only reading in order shows where rows
  * start. Inference therefore speculates. In each round, threads profile the next chunks from the
  * first line start in each. The reader then goes through the chunks in order. It takes a trial's
- * counts if the trial began exactly where the reader is, and met nothing new: no error, column,
- * encoding or kind of cell. Otherwise it reads that chunk itself. So types, notices and errors are
- * those of a sequential pass, and at worst each chunk is read twice.
+ * counts if the trial began exactly where the reader is, and met nothing new: no error, column or
+ * kind of cell. Otherwise it reads that chunk itself. So types, notices and errors are those of a
+ * sequential pass, and at worst each chunk is read twice.
  *
  * The place where each chunk starts is kept, so scans need no speculation.
  */
@@ -23,7 +23,6 @@ struct trial {
     uint64_t start;
     struct row_mark end; /* its line, like those in `pass`, counts from 1 at `start` */
     struct pass pass;
-    struct text_decoder decoder;
     struct reader_column *columns; /* a copy of the reader's, with this chunk's cells added */
 };
 
@@ -74,7 +73,6 @@ static sdb_status profile_chunk(const struct round *round, size_t index, sdb_rea
     TRY(sdb__reader_profile(clone));
     t->end = (struct row_mark){input_offset(in), in->line};
     t->pass = clone->pass;
-    t->decoder = in->decoder;
     t->is_complete = !clone->pass.skipped;
     return SDB_OK;
 }
@@ -95,12 +93,9 @@ static sdb_status run_trial(void *context, size_t index, unsigned seat)
 static bool is_valid(const struct round *round, const struct trial *t)
 {
     const sdb_reader *r = round->reader;
-    const struct text_decoder *decoder = &r->input.decoder;
 
     if (!t->is_complete || r->column_count != round->column_count ||
-        (t->start != input_offset(&r->input) && !MUTANT(import_trusts_line_start)) ||
-        t->decoder.encoding != decoder->encoding ||
-        t->decoder.is_unchecked != decoder->is_unchecked)
+        (t->start != input_offset(&r->input) && !MUTANT(import_trusts_line_start)))
         return false;
     for (unsigned i = 0; i < r->column_count; i++)
         if (!sdb__profile_only_counted(&round->before[i].profile, &t->columns[i].profile,
@@ -125,13 +120,12 @@ static void accept_trial(const struct round *round, const struct trial *t)
         for (int class = 0; class < CLASSES; class++)
             r->columns[i].profile.counts[class] +=
                 t->columns[i].profile.counts[class] - round->before[i].profile.counts[class];
-    add_tally(&pass->stray_quotes, t->pass.stray_quotes, before);
-    add_tally(&pass->swallowed_rows, t->pass.swallowed_rows, before);
     add_tally(&pass->empty_rows, t->pass.empty_rows, before);
     add_tally(&pass->padded_rows, t->pass.padded_rows, before);
     add_tally(&pass->guards, t->pass.guards, before);
     if (t->pass.rows) pass->total_line = t->pass.total_line ? t->pass.total_line + before : 0;
     if (t->pass.rows) pass->null_line = t->pass.null_line ? t->pass.null_line + before : 0;
+    pass->null_rows = t->pass.null_rows + (t->pass.null_rows == t->pass.rows ? pass->null_rows : 0);
     if (t->pass.member_lead > pass->member_lead) pass->member_lead = t->pass.member_lead;
     pass->has_irregular_lines |= t->pass.has_irregular_lines;
     pass->rows += t->pass.rows;

@@ -141,6 +141,7 @@ static void set_wanted(sdb_reader *r, unsigned column)
                        format.precision, format.places);
         c->is_requested = true;
     }
+    c->may_round = c->is_requested || r->target.is_positional;
     c->format.keeps_integers = target && target->is_numeric && !c->is_requested;
     if (o->flags & SDB_IMPORT_TEXT) c->wanted = SDB_READER_TEXT;
     c->is_undecided = target && target->is_undecided;
@@ -227,17 +228,21 @@ static sdb_status make_usable(sdb_reader *r, unsigned column, uint16_t *uses)
 
 static void report_rename(const sdb_reader *r, unsigned column, const char *old, unsigned *shown)
 {
+    const sdb_import_options *o = reader_options(r);
     const char *name = r->columns[column].name;
+    /* An untyped import lists no columns, and the sqlite3 shell reports these too. */
+    const sdb_import_notice kind =
+        o->flags & SDB_IMPORT_TEXT ? SDB_NOTICE_WARNING : SDB_NOTICE_DETECTED;
 
     if (++*shown > RENAMES_SHOWN) {
         if (*shown == RENAMES_SHOWN + 1)
-            IMPORT_WARN(reader_options(r), "further renamed columns are not listed");
+            sdb__import_notify(o, kind, "further renamed columns are not listed");
     } else if (*old) {
-        IMPORT_WARN(reader_options(r), "column %u repeats the name %s; renamed to %s", column + 1,
-                    EXCERPT(old, strlen(old)), EXCERPT(name, strlen(name)));
+        sdb__import_notify(o, kind, "column %u repeats the name %s; renamed to %s", column + 1,
+                           EXCERPT(old, strlen(old)), EXCERPT(name, strlen(name)));
     } else {
-        IMPORT_WARN(reader_options(r), "column %u has no name; named it %s", column + 1,
-                    EXCERPT(name, strlen(name)));
+        sdb__import_notify(o, kind, "column %u has no name; named it %s", column + 1,
+                           EXCERPT(name, strlen(name)));
     }
 }
 

@@ -6,6 +6,28 @@
 #include "engine/formats/tabular/row_reader.h"
 #include "engine/formats/xlsx/xlsx_range.h"
 
+/* Whether a row that is wrong has a backslash before a quote, which was not taken as an escape. */
+static bool may_have_escape(const sdb_reader *r, const struct csv_row *row)
+{
+    const struct csv_dialect *dialect = &r->layout.dialect;
+
+    return dialect->refuses_backslash && !dialect->escape &&
+           memmem(r->input.data + r->input.at - row->size, row->size,
+                  (const char[]){'\\', dialect->quote}, 2);
+}
+
+static APART sdb_status fail_quotes(const sdb_reader *r, const struct csv_row *row)
+{
+    const sdb_import_options *o = reader_options(r);
+
+    if (may_have_escape(r, row))
+        return READER_BAD_ROW(r, "a backslash precedes a quote; use %s if it escapes the quote, or "
+                              "%s if it is text", OPTION(o, "escape", "'\\'"),
+                              OPTION(o, "escape", "none"));
+    return READER_BAD_ROW(r, "%s; if quotes are ordinary characters here, use %s", row->problem,
+                          OPTION(o, "quote", "none"));
+}
+
 /* Scans the next row and moves past it. The result is SDB_CONSTRAINT if it is malformed. */
 static INLINE sdb_status scan(sdb_reader *r, struct csv_row *row)
 {
@@ -28,9 +50,7 @@ static INLINE sdb_status scan(sdb_reader *r, struct csv_row *row)
     if (row->size > in->options.max_row_bytes + 2) return sdb__input_fail_long_row(in);
     in->at += row->size;
     in->line += in->stream.is_sheet ? 1 : row->lines;
-    if (result == SCAN_DONE) return SDB_OK;
-    return READER_BAD_ROW(r, "%s; if quotes are ordinary characters here, use %s", row->problem,
-                          OPTION(&in->options, "quote", "none"));
+    return result == SCAN_DONE ? SDB_OK : fail_quotes(r, row);
 }
 
 /* The window is not read again after a row has been scanned, so cells are rewritten in place. */
@@ -44,7 +64,7 @@ static void finish_cells(sdb_reader *r, const struct csv_row *row)
         struct text_cell *cell = &row->cells[i];
 
         if (cell->is_escaped && !(may_ignore && reader_ignores_text(r, i)))
-            sdb__csv_unescape(cell, r->layout.dialect.quote, data + (cell->text - data));
+            sdb__csv_unescape(cell, &r->layout.dialect, data + (cell->text - data));
         if (r->layout.trims && cell->kind == CELL_PLAIN) *cell = cell_trimmed(*cell);
     }
 }
@@ -82,7 +102,7 @@ static sdb_status guess_layout(sdb_reader *r, struct csv_guess *guess)
         options.separator = ',';
         options.quote = '"';
         options.line_end = '\n';
-        options.flags &= ~(unsigned)SDB_IMPORT_NO_QUOTES;
+        options.flags = (options.flags & ~(unsigned)SDB_IMPORT_NO_QUOTES) | SDB_IMPORT_NO_ESCAPE;
         if (options.range) options.flags |= SDB_IMPORT_SKIP_IS_EXACT;
     }
     for (;;) {
@@ -97,10 +117,6 @@ static sdb_status guess_layout(sdb_reader *r, struct csv_guess *guess)
                            SEPARATOR(guess->rival),
                            OPTION(&options, "separator", SEPARATOR(guess->dialect.separator)),
                            OPTION(&options, "separator", SEPARATOR(guess->rival)));
-    if (!options.separator && options.likely_separator &&
-        guess->dialect.separator != options.likely_separator && guess->dialect.separator != ',')
-        IMPORT_WARN(&options, "the separator is %s (%s)", SEPARATOR(guess->dialect.separator),
-                    OPTION(&options, "separator", "C"));
     return SDB_OK;
 }
 
@@ -132,11 +148,11 @@ static void skip_titles(sdb_reader *r, const struct csv_guess *guess)
                                     : guess->lines;
     in->at += guess->offset;
     if (guess->titles)
-        IMPORT_WARN(&in->options, "skipped %u title row%s above the header %s %llu, starting "
-                    "with %s (%s)", guess->titles, plural(guess->titles),
-                    in->stream.is_sheet ? "in row" : "on line",
-                    (unsigned long long)in->line, EXCERPT(title, size),
-                    OPTION(&in->options, "skip", "N"));
+        IMPORT_DESCRIBE(&in->options, "skipped %u title row%s above the header %s %llu, starting "
+                        "with %s (%s)", guess->titles, plural(guess->titles),
+                        in->stream.is_sheet ? "in row" : "on line",
+                        (unsigned long long)in->line, EXCERPT(title, size),
+                        OPTION(&in->options, "skip", "N"));
 }
 
 /* Does the row have words, and only words, where the table has numbers or times? */
@@ -172,22 +188,32 @@ static bool is_exported_header(const sdb_reader *r, const struct csv_row *row)
     return r->line == 1 && is_sheet_literal(r, row->cells);
 }
 
-static bool has_header(const sdb_reader *r, const struct csv_guess *guess,
-                       const struct csv_row *row)
+static sdb_status decide_header(const sdb_reader *r, const struct csv_guess *guess,
+                                const struct csv_row *row, bool *out)
 {
-    const unsigned flags = reader_options(r)->flags;
+    const sdb_import_options *o = reader_options(r);
+    unsigned named = 0;
 
-    if (flags & SDB_IMPORT_NO_HEADER) return false;
-    if (flags & (SDB_IMPORT_HEADER | SDB_IMPORT_TEXT)) return true;
-    if (is_exported_header(r, row)) return true;
-    if (!guess->looks_like_data && (!r->target.is_positional || contradicts_target(r, row)))
-        return true;
+    *out = !(o->flags & SDB_IMPORT_NO_HEADER);
+    if (o->flags & (SDB_IMPORT_NO_HEADER | SDB_IMPORT_HEADER | SDB_IMPORT_TEXT) ||
+        is_exported_header(r, row) || (!guess->looks_like_data && !r->target.is_positional))
+        return SDB_OK;
     for (unsigned i = 0; i < row->count; i++) {
         const struct text_cell name = cell_trimmed(row->cells[i]);
 
-        if (!sdb__target_find(r->target, name.text, name.size)) return false;
+        named += sdb__target_find(r->target, name.text, name.size) != NULL;
     }
-    return true;
+    *out = named == row->count;
+    if (guess->may_name_years && !r->target.count)
+        return IMPORT_FAIL(o, SDB_INVALID, "line %llu has only years or dates, so it may be a "
+                           "header or data; use %s or %s", (unsigned long long)r->line,
+                           OPTION(o, "header", NULL), OPTION(o, "no-header", NULL));
+    if (*out || guess->looks_like_data || !contradicts_target(r, row)) return SDB_OK;
+    *out = true;
+    if (named) return SDB_OK;
+    return IMPORT_FAIL(o, SDB_INVALID, "line %llu names no column of the table, and does not fit "
+                       "its types; use the option HEADER if it is a header, or NULL 'text' if it "
+                       "has a missing value", (unsigned long long)r->line);
 }
 
 /* Is there a space after every separator? */
@@ -243,10 +269,6 @@ static sdb_status take_header(sdb_reader *r, struct csv_row *row)
 /* The first row that is not malformed gives the number of columns. */
 static sdb_status count_columns(sdb_reader *r, sdb_status status, struct csv_row *row)
 {
-    if (!(reader_options(r)->flags & SDB_IMPORT_NO_HEADER))
-        IMPORT_WARN(reader_options(r), "line %llu looks like data, so the file is read without a "
-                    "header (%s)", (unsigned long long)r->line,
-                    OPTION(reader_options(r), "header", NULL));
     for (unsigned i = 0; status == SDB_CONSTRAINT && i < SNIFF_ROWS; i++) {
         const struct sdb_input *in = &r->input;
 
@@ -275,16 +297,14 @@ static sdb_status read_first_row(sdb_reader *r, const struct csv_guess *guess)
     /* An exported workbook has no rows that were only formatted. */
     if (status == SDB_OK && is_exported_header(r, &row))
         in->options.flags |= SDB_IMPORT_KEEP_EMPTY_ROWS;
+    layout->has_cr = in->data[in->at - 1] == '\r' || (row.size > 1 && in->data[in->at - 2] == '\r');
     layout->doubles_cr = in->end - in->at >= 2 && memcmp(in->data + in->at - 1, "\r\r\n", 3) == 0;
-    layout->has_header = has_header(r, guess, &row);
+    TRY(decide_header(r, guess, &row, &layout->has_header));
     layout->has_extra_cell = guess->has_extra_cell && layout->has_header;
     layout->trims = flags & SDB_IMPORT_TRIM;
     if (status == SDB_OK && !(flags & (SDB_IMPORT_NO_TRIM | SDB_IMPORT_ANY_BYTES)) &&
-        (layout->has_header || r->phase != PHASE_TEXT) && !layout->trims && is_padded(&row)) {
+        (layout->has_header || r->phase != PHASE_TEXT) && is_padded(&row))
         layout->trims = true;
-        IMPORT_WARN(&in->options, "a space follows each separator, so spaces around cells are "
-                    "dropped (%s)", OPTION(&in->options, "no-trim", NULL));
-    }
     layout->quotes_all = status == SDB_OK && !in->stream.is_sheet && is_all_quoted(&row) &&
                          !guess->has_unquoted_empty_cell;
     if (!layout->has_header) return count_columns(r, status, &row);
@@ -294,17 +314,66 @@ static sdb_status read_first_row(sdb_reader *r, const struct csv_guess *guess)
     return take_header(r, &row);
 }
 
-/* Fixed-width exports leave a NUL here and there, but seldom in the first line. */
+/* Fixed-width exports leave a NUL here and there, but no other control characters. */
 static bool looks_binary(const struct sdb_input *in)
 {
     const char *at = in->data + in->at, *end = in->data + in->end;
     const char *first = memchr(at, 0, (size_t)(end - at));
 
     if (!first) return false;
-    if (!sdb__count_line_ends(at, first)) return true;
     for (size_t controls = 0; first < end; first++)
         if (*first > 0 && *first < '\t' && ++controls > 2) return true;
     return false;
+}
+
+/* Skips to the next of the characters `stops` that no backslash precedes, or to `end`. */
+static const char *skip_unescaped(const char *at, const char *end, const char *stops)
+{
+    for (; at < end && !strchr(stops, *at); at++) at += *at == '\\' && at + 1 < end;
+    return at;
+}
+
+/* Does the first line that is not a comment start like: air,room=hall celsius=19.5 */
+static bool looks_like_line_protocol(const struct sdb_input *in)
+{
+    const char *at = in->data + in->at, *end = in->data + in->end;
+
+    while (at < end && strchr("#\r\n", *at)) {
+        at = skip_unescaped(at, end, "\r\n");
+        at += at < end;
+    }
+    at = skip_unescaped(at, end, ", =\"\t;|\r\n");
+    while (at < end && *at == ',') { /* a tag */
+        at = skip_unescaped(at + 1, end, ", =\r\n");
+        if (at == end || *at != '=') return false;
+        at = skip_unescaped(at + 1, end, ", \r\n");
+    }
+    if (at == end || *at != ' ') return false;
+    do { /* a field */
+        at = skip_unescaped(at + 1, end, ", =\r\n");
+        if (end - at < 2 || *at++ != '=' || !strchr("0123456789-\"tTfF", *at)) return false;
+        if (*at == '"') at = skip_unescaped(at + 1, end, "\"");
+        at = skip_unescaped(at, end, ", \t;|\r\n");
+    } while (at < end && *at == ',');
+    for (at += at < end && *at == ' '; at < end && ascii_is_digit(*at);) at++;
+    return at == end || *at == '\r' || *at == '\n';
+}
+
+/* Fails for a file that nobody has said is CSV, and that is clearly something else. */
+static sdb_status refuse_other_format(const struct sdb_input *in)
+{
+    const sdb_import_options *o = &in->options;
+
+    if (o->flags & SDB_IMPORT_TEXT || in->stream.is_sheet) return SDB_OK;
+    if (!o->encoding_name && looks_binary(in))
+        return IMPORT_FAIL(o, SDB_INVALID, "the file has NUL bytes, so it does not look like text; "
+                           "to read it anyway, use %s", OPTION(o, "encoding", "utf-8"));
+    if (!o->separator && !(o->flags & (SDB_IMPORT_HEADER | SDB_IMPORT_NO_HEADER)) &&
+        looks_like_line_protocol(in))
+        return IMPORT_FAIL(o, SDB_INVALID, "the file looks like InfluxDB's line protocol; import "
+                           "it with --format influx, or use %s if it is CSV",
+                           OPTION(o, "separator", "C"));
+    return SDB_OK;
 }
 
 /* The rows above those that were asked for are blank lines, which keep the row numbers right. */
@@ -327,11 +396,7 @@ sdb_status sdb__csv_begin(sdb_reader *r)
     struct csv_guess guess;
     sdb_status status;
 
-    if (!(in->options.flags & SDB_IMPORT_TEXT) && !in->options.encoding && !in->stream.is_sheet &&
-        looks_binary(in))
-        return IMPORT_FAIL(&in->options, SDB_INVALID, "the file has NUL bytes, so it does not look "
-                           "like text; to read it anyway, use %s",
-                           OPTION(&in->options, "encoding", "utf-8"));
+    TRY(refuse_other_format(in));
     if (in->stream.is_sheet) TRY(skip_unwanted_sheet_rows(in));
     TRY(guess_layout(r, &guess));
     layout->dialect = guess.dialect;
@@ -412,7 +477,8 @@ static sdb_status find_next_text(sdb_reader *r, const struct csv_row *row)
  *
  * An empty row is a row of NULLs, as sdb and other programs write it. A workbook's empty rows are
  * only layout. So are those after the last data of a report, which is a file with titles or a
- * footer, and the blank lines that end a file of one column.
+ * footer, and the blank lines that end a file of one column. At the end of any other file, such a
+ * row may be either.
  */
 static sdb_status judge_empty_row(sdb_reader *r, const struct csv_row *row, bool *out_is_data)
 {
@@ -434,32 +500,43 @@ static sdb_status judge_empty_row(sdb_reader *r, const struct csv_row *row, bool
     }
     const bool may_be_layout = is_blank || r->layout.header_line > 1 || in->options.skip_footer;
 
+    if (in->options.flags & SDB_IMPORT_SKIP_EMPTY_ROWS) {
+        tally_add(&r->pass.empty_rows, r->line);
+        return SDB_OK;
+    }
     if (may_be_layout && !in->stream.is_sheet && r->pass.next_text < input_offset(in))
         return find_next_text(r, row);
     *out_is_data = !in->stream.is_sheet && !(may_be_layout && r->pass.next_text == UINT64_MAX);
-    if (*out_is_data) r->pass.null_line = r->line;
-    else if (r->column_count) tally_add(&r->pass.empty_rows, r->line);
+    if (*out_is_data) {
+        r->pass.null_line = r->line;
+        r->pass.null_rows++;
+    } else if (r->column_count) {
+        tally_add(&r->pass.empty_rows, r->line);
+    }
     return SDB_OK;
 }
 
-/* A stray pair of quotes hides the rows between them in one cell. */
-static void check_swallowed_rows(sdb_reader *r, const struct csv_row *row)
+/* Many writers of TSV quote nothing. Two quotes of theirs hide the rows between them in a cell. */
+static bool may_hide_rows(const sdb_reader *r, const struct csv_row *row)
 {
-    const char separator = r->layout.dialect.separator, *end = r->input.data + r->input.at;
-    uint64_t separators = 0;
+    const char *end = r->input.data + r->input.at;
+    uint64_t tabs = 0, lines = 0;
 
-    if (r->column_count < (separator == ',' ? 3u : 2u) || r->pass.swallowed_rows.count) return;
-    for (const char *at = end - row->size; (at = memchr(at, separator, (size_t)(end - at))); at++)
-        separators++;
-    if (separators == (r->column_count - 1) * row->lines)
-        tally_add(&r->pass.swallowed_rows, r->line);
+    if (r->layout.dialect.separator != '\t' || r->column_count < 2 || row->has_escapes ||
+        reader_options(r)->flags & SDB_IMPORT_QUOTES)
+        return false;
+    for (const char *at = end - row->size; at < end; at++) {
+        tabs += *at == '\t';
+        if (at + 1 < end && *at != '\n' && (*at != '\r' || at[1] == '\n')) continue;
+        if (tabs != ++lines * (r->column_count - 1)) return false;
+    }
+    return lines > 1;
 }
 
-static bool is_total(const struct csv_row *row)
+static bool starts_with_total(const struct text_cell *cell)
 {
     static const char *const words[] = {"total", "totals", "grand total", "sum",
                                         "summe", "gesamt", "gesamtsumme"};
-    const struct text_cell *cell = &row->cells[!row->cells->size && row->count > 1];
     const int first = cell->size ? ascii_to_lower(*cell->text) : 0;
 
     if (first != 't' && first != 'g' && first != 's') return false;
@@ -471,6 +548,43 @@ static bool is_total(const struct csv_row *row)
             return true;
     }
     return false;
+}
+
+/* A total has a label, and then only amounts and empty cells. */
+static bool is_total(const struct csv_row *row)
+{
+    const struct text_cell *cell = row->cells, *const end = cell + row->count;
+    bool has_amount = false;
+
+    while (!cell->size && cell + 1 < end) cell++;
+    if (!starts_with_total(cell)) return false;
+    while (++cell < end) {
+        uint32_t at = 0;
+
+        while (at < cell->size && !ascii_is_digit(cell->text[at])) at++;
+        if (at == cell->size && at > 1) return false;
+        has_amount |= at < cell->size;
+    }
+    return has_amount;
+}
+
+sdb_status sdb__csv_check_last_row(const sdb_reader *r)
+{
+    const sdb_import_options *o = reader_options(r);
+
+    /* An export may end with a row of NULLs. Spreadsheets leave several, or write CR LF. */
+    if (r->pass.null_rows > (r->layout.has_cr ? 0 : 1))
+        return IMPORT_FAIL(o, SDB_INVALID, "the last row, on line %llu, has only empty cells; use "
+                           "%s if a spreadsheet has left such rows, or %s if they are rows of "
+                           "NULLs", (unsigned long long)r->pass.null_line,
+                           OPTION(o, "skip-empty-rows", NULL), OPTION(o, "keep-empty-rows", NULL));
+    if (r->pass.total_line && r->pass.rows > 1 && !o->skip_footer &&
+        !(o->flags & SDB_IMPORT_NO_FOOTER))
+        return IMPORT_FAIL(o, SDB_INVALID, "the last row, on line %llu, looks like a total; use %s "
+                           "to leave it out, or %s to keep it",
+                           (unsigned long long)r->pass.total_line, OPTION(o, "skip-footer", "1"),
+                           OPTION(o, "skip-footer", "0"));
+    return SDB_OK;
 }
 
 static sdb_status fail_width(const sdb_reader *r, unsigned count)
@@ -549,12 +663,18 @@ sdb_status sdb__csv_next(sdb_reader *r)
         if ((row.cells->size && row.count > 1) || row.is_cut) break;
         TRY(judge_empty_row(r, &row, &is_data));
     }
-    if (r->pass.null_line != r->line) r->pass.null_line = 0;
-    if (row.has_stray_quote) tally_add(&r->pass.stray_quotes, r->line);
+    if (r->pass.null_line != r->line) r->pass.null_line = r->pass.null_rows = 0;
+    if (row.count > r->column_count && !r->layout.has_extra_cell && may_have_escape(r, &row))
+        return fail_quotes(r, &row);
     /* The last row may lack a line end, so that one inside it counts as its only one. */
-    if (row.lines > 1 || (r->input.at == r->input.end && row.lines && !ends_line(r)))
+    if (row.lines > 1 || (r->input.at == r->input.end && row.lines && !ends_line(r))) {
         r->pass.has_irregular_lines = true;
-    if (row.lines > 1 && !r->input.stream.is_sheet && is_first_pass) check_swallowed_rows(r, &row);
+        if (may_hide_rows(r, &row))
+            return READER_BAD_ROW(r, "a quoted cell spans lines that look like rows; use %s if "
+                                  "quotes are ordinary characters here, or %s if it is one cell",
+                                  OPTION(reader_options(r), "quote", "none"),
+                                  OPTION(reader_options(r), "quote", "'\"'"));
+    }
     if (row.has_escapes || r->layout.trims) finish_cells(r, &row);
     if (r->phase != PHASE_TEXT && is_first_pass) r->pass.total_line = is_total(&row) ? r->line : 0;
     if (r->phase != PHASE_TEXT && r->input.stream.is_sheet) type_sheet_cells(r, &row);

@@ -172,6 +172,7 @@ sdb_status sdb__files_next(sdb_reader *r)
         r->line = part->line;
         part->pass.rows += status == SDB_OK;
         if (status != SDB_END) return status == SDB_OK ? place_cells(r) : status;
+        if (r->phase != PHASE_FINAL) TRY(sdb__csv_check_last_row(part));
         sdb__report_rows(part);
         close_part(r);
     }

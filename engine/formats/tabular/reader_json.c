@@ -11,12 +11,16 @@
 #include "engine/text/json_walk.h"
 #include "engine/text/text_writer.h"
 
+/* It precedes each value of a JSON text sequence (RFC 7464), as in GeoJSON's (RFC 8142). */
+enum { JSON_RECORD_SEPARATOR = 0x1e };
+
 bool sdb__json_is_likely(const struct sdb_input *in)
 {
     const char *end = in->data + in->end, *at = json_skip_spaces(in->data + in->at, end), *next;
     struct json_record record = {0};
     enum scan_result result;
 
+    if (at < end && *at == JSON_RECORD_SEPARATOR) at = json_skip_spaces(at + 1, end);
     if (at == end || (*at != '{' && *at != '[')) return false;
     result = sdb__json_scan(at, end, in->is_last, &record);
     next = at + record.size;
@@ -43,6 +47,15 @@ static sdb_status peek(struct sdb_input *in, char *out_next)
     }
     *out_next = in->data[in->at];
     return SDB_OK;
+}
+
+/* Also skips the separators of a JSON text sequence. */
+static sdb_status peek_record(struct sdb_input *in)
+{
+    for (char next = 0;; in->at++) {
+        TRY(peek(in, &next));
+        if (next != JSON_RECORD_SEPARATOR) return SDB_OK;
+    }
 }
 
 static sdb_status fail_here(const sdb_reader *r, const char *problem)
@@ -285,10 +298,8 @@ static sdb_status find_element(sdb_reader *r)
 /* Moves to the next value of a sequence, which mostly follows one LF. */
 static inline sdb_status find_record(struct sdb_input *in)
 {
-    char next;
-
     if (in->end - in->at < 2 || in->data[in->at] != '\n' || in->data[in->at + 1] != '{')
-        return peek(in, &next);
+        return peek_record(in);
     in->at++;
     in->line++;
     return SDB_OK;

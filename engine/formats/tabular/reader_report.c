@@ -27,7 +27,7 @@ void sdb__report_layout(const sdb_reader *r)
     const struct file_layout *layout = &r->layout;
     char encoding[64], header[48] = "no header";
 
-    (void)snprintf(encoding, sizeof encoding, "%s%s%s", sdb__decoder_name(&in->decoder),
+    (void)snprintf(encoding, sizeof encoding, "%.40s%s%s", decoder_name(&in->decoder),
                    in->decoder.has_bom ? " with BOM" : "", codecs[in->stream.codec]);
     if (layout->format == SDB_IMPORT_JSON) {
         sdb__import_notify(&in->options, SDB_NOTICE_DETECTED, "%s, %s",
@@ -42,8 +42,10 @@ void sdb__report_layout(const sdb_reader *r)
         sdb__import_notify(&in->options, SDB_NOTICE_DETECTED, "xlsx, %s", header);
         return;
     }
-    sdb__import_notify(&in->options, SDB_NOTICE_DETECTED, "CSV, separator %s, %s, %s line ends, %s",
-                       SEPARATOR(layout->dialect.separator), header, line_end_name(r), encoding);
+    IMPORT_DESCRIBE(&in->options, "CSV, separator %s%s%s, %s, %s line ends, %s",
+                    SEPARATOR(layout->dialect.separator), layout->trims ? " with spaces" : "",
+                    layout->dialect.escape ? ", escaped quotes" : "", header, line_end_name(r),
+                    encoding);
 }
 
 static void report_columns(const sdb_reader *r)
@@ -51,7 +53,7 @@ static void report_columns(const sdb_reader *r)
     enum { LIST_BYTES = 240 };
     const sdb_import_options *o = reader_options(r);
     char list[LIST_BYTES + 2 * sizeof(struct phrase)] = "";
-    unsigned listed = 0, unnamed = 0, untyped = 0;
+    unsigned listed = 0, unnamed = 0;
     size_t size = 0;
 
     for (unsigned i = 0; i < r->column_count; i++) {
@@ -60,11 +62,7 @@ static void report_columns(const sdb_reader *r)
 
         if (c->is_optional && r->layout.has_header && !c->format.is_dropped &&
             unnamed++ < UNNAMED_SHOWN)
-            IMPORT_WARN(o, "column %u has no name; named it %s", i + 1, name.text);
-        if (c->has_shape && !c->nested_type && c->format.type == SDB_READER_JSON &&
-            c->profile.firsts[CLASS_NESTED].quoted.text[1] == '[' && untyped++ < UNNAMED_SHOWN)
-            IMPORT_WARN(o, "column %s is JSON, because no list type fits all its values",
-                        name.text);
+            IMPORT_DESCRIBE(o, "column %u has no name; named it %s", i + 1, name.text);
         if (c->format.is_dropped || size >= LIST_BYTES) continue;
         size += (size_t)snprintf(list + size, sizeof list - size, "%s%.*s %.80s",
                                  listed ? ", " : "", (int)strlen(name.text) - 2, name.text + 1,
@@ -91,45 +89,32 @@ static void suggest_records(const sdb_reader *r)
             c->profile.firsts[CLASS_NESTED].quoted.text[1] != '[')
             continue;
         name.text[0] = name.text[strlen(name.text) - 1] = '\'';
-        IMPORT_WARN(reader_options(r), "the file is one object, so it gives one row; to read the "
-                    "array in it, use %s", OPTION(reader_options(r), "records", name.text));
+        IMPORT_DESCRIBE(reader_options(r), "the file is one object, so it gives one row; to read "
+                        "the array in it, use %s", OPTION(reader_options(r), "records", name.text));
         return;
     }
 }
 
-static void report_tally(const sdb_reader *r, struct tally tally, const char *verb,
-                         const char *noun, const char *option, const char *value)
+static void report_tally(const sdb_reader *r, sdb_import_notice kind, struct tally tally,
+                         const char *verb, const char *noun, const char *option)
 {
     if (!tally.count) return;
-    IMPORT_WARN(reader_options(r), "%s %llu %s%s, %s line %llu (%s)", verb,
-                (unsigned long long)tally.count, noun, plural(tally.count),
-                tally.count == 1 ? "on" : "first on", (unsigned long long)tally.first_line,
-                OPTION(reader_options(r), option, value));
+    sdb__import_notify(reader_options(r), kind, "%s %llu %s%s, %s line %llu (%s)", verb,
+                       (unsigned long long)tally.count, noun, plural(tally.count),
+                       tally.count == 1 ? "on" : "first on", (unsigned long long)tally.first_line,
+                       OPTION(reader_options(r), option, NULL));
 }
 
 void sdb__report_rows(const sdb_reader *r)
 {
-    const sdb_import_options *o = reader_options(r);
     const struct pass *pass = &r->pass;
 
-    report_tally(r, pass->stray_quotes, "kept stray quotes as text in", "row", "quote", "none");
-    report_tally(r, pass->empty_rows, "skipped", "empty row", "keep-empty-rows", NULL);
-    report_tally(r, pass->padded_rows, "added NULLs to", "short row", "pad-rows", NULL);
-    report_tally(r, pass->guards, "removed the apostrophe that guards a formula from", "cell",
-                 "raw", NULL);
-    if (pass->swallowed_rows.count)
-        IMPORT_WARN(o,
-                    "line %llu: a quoted cell spans lines that look like rows; if quotes are "
-                    "ordinary characters here, use %s",
-                    (unsigned long long)pass->swallowed_rows.first_line,
-                    OPTION(o, "quote", "none"));
-    if (pass->null_line)
-        IMPORT_WARN(o, "the last row, on line %llu, is empty, and is read as NULLs; if a "
-                    "spreadsheet has left such rows, remove them",
-                    (unsigned long long)pass->null_line);
-    if (pass->total_line && pass->rows > 1)
-        IMPORT_WARN(o, "the last row, on line %llu, looks like a total; to leave it out, use %s",
-                    (unsigned long long)pass->total_line, OPTION(o, "skip-footer", "1"));
+    report_tally(r, SDB_NOTICE_DETECTED, pass->empty_rows, "skipped", "empty row",
+                 "keep-empty-rows");
+    report_tally(r, SDB_NOTICE_DETECTED, pass->guards,
+                 "removed the apostrophe that guards a formula from", "cell", "raw");
+    report_tally(r, SDB_NOTICE_WARNING, pass->padded_rows, "added NULLs to", "short row",
+                 "pad-rows");
 }
 
 void sdb__report_pass(const sdb_reader *r)

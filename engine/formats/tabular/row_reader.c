@@ -252,7 +252,8 @@ static INLINE bool is_missing(const sdb_reader *r, const struct text_cell *cell)
     const char *null_text = reader_options(r)->null_text;
 
     if (cell->kind != CELL_PLAIN && !(cell->kind == CELL_QUOTED && r->layout.quotes_all))
-        return cell->kind == CELL_NULL;
+        return cell->kind == CELL_NULL ||
+               (null_text && cell->kind == CELL_STRING && cell_equals(cell, null_text));
     return !cell->size || (null_text && cell_equals(cell, null_text));
 }
 
@@ -534,6 +535,7 @@ static sdb_status end_pass(sdb_reader *r)
         const bool was_provisional = r->phase == PHASE_PROVISIONAL;
 
         r->phase = PHASE_FAILED;
+        TRY(sdb__csv_check_last_row(r));
         TRY(decide(r, true, &has_changed));
         r->must_restart = has_changed && was_provisional && !MUTANT(import_keeps_sample_types);
         r->phase = PHASE_FINAL;

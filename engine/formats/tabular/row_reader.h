@@ -46,6 +46,7 @@ struct file_layout {
     bool has_header;
     bool trims;
     bool quotes_all;       /* so "" is a missing value, not an empty text */
+    bool has_cr;           /* the first row ends with CR or CR LF */
     bool doubles_cr;       /* lines end with CR CR LF, which is scanned as two line ends */
     unsigned min_cells;    /* a row may lack the unnamed columns at the end */
     bool has_extra_cell;   /* or have a trailing separator that the header lacks */
@@ -65,8 +66,9 @@ struct tally {
 struct pass {
     uint64_t rows, skipped;
     size_t file; /* the current one of several */
-    struct tally stray_quotes, swallowed_rows, empty_rows, padded_rows, guards;
-    uint64_t null_line;  /* CSV: of the last row, if that has no text */
+    struct tally empty_rows, padded_rows, guards;
+    uint64_t null_line;  /* CSV: of the last row, if that has no text and may be layout */
+    uint64_t null_rows;  /* CSV: how many such rows end the pass */
     uint64_t next_text;  /* CSV: where text follows the last empty row; UINT64_MAX: nowhere */
     uint64_t total_line; /* of the last row, if that looks like a sum */
     bool has_irregular_lines; /* a row spans lines, or shares one */
@@ -232,6 +234,8 @@ SDB_MUST_USE sdb_status sdb__csv_begin(sdb_reader *r);
 /* Reads the header of a clone. */
 SDB_MUST_USE sdb_status sdb__csv_verify(sdb_reader *r);
 SDB_MUST_USE sdb_status sdb__csv_next(sdb_reader *r);
+/* After the first pass. SDB_INVALID: the last row may be a total, or left over by a spreadsheet. */
+SDB_MUST_USE sdb_status sdb__csv_check_last_row(const sdb_reader *r);
 
 /* Does the sample in the window look like JSON? */
 bool sdb__json_is_likely(const struct sdb_input *in);

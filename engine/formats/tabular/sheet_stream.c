@@ -29,13 +29,24 @@ static sdb_status copy_archive(struct byte_stream *from, const void *head, size_
     return SDB_OK;
 }
 
-static void report_empty_cells(const sdb_import_options *o, struct xlsx_tally tally,
-                               const char *what)
+static sdb_status report_empty_cells(const sdb_import_options *o, const struct xlsx_report *report)
 {
-    if (!tally.count) return;
-    IMPORT_WARN(o, "read %llu cell%s with %s as empty, first in row %llu",
-                (unsigned long long)tally.count, plural(tally.count), what,
-                (unsigned long long)tally.first_row);
+    const struct xlsx_tally errors = report->errors, formulas = report->uncomputed;
+
+    if (formulas.count && !(o->flags & SDB_IMPORT_KEEP_GOING))
+        return IMPORT_FAIL(o, SDB_INVALID, "row %llu has a formula without a saved result; open "
+                           "and save the workbook in a spreadsheet, or use %s to read such cells "
+                           "as empty", (unsigned long long)formulas.first_row,
+                           OPTION(o, "keep-going", NULL));
+    if (formulas.count)
+        IMPORT_WARN(o, "read %llu cell%s with a formula but no saved result as empty, first in "
+                    "row %llu", (unsigned long long)formulas.count, plural(formulas.count),
+                    (unsigned long long)formulas.first_row);
+    if (errors.count)
+        IMPORT_DESCRIBE(o, "read %llu cell%s with an error such as #N/A as empty, first in row "
+                        "%llu", (unsigned long long)errors.count, plural(errors.count),
+                        (unsigned long long)errors.first_row);
+    return SDB_OK;
 }
 
 static sdb_status convert_sheet(const struct byte_stream *archive, struct byte_stream *text)
@@ -53,11 +64,9 @@ static sdb_status convert_sheet(const struct byte_stream *archive, struct byte_s
     if (status == SDB_INVALID || status == SDB_LIMIT) return sdb__status_add(status, "%s", o->name);
     TRY(status);
     if (report.sheet_count > 1 && !o->sheet)
-        IMPORT_WARN(o, "reading only sheet %s of %s (%s)", report.sheet, report.sheet_list,
-                    OPTION(o, "sheet", "SHEET"));
-    report_empty_cells(o, report.errors, "an error such as #N/A");
-    report_empty_cells(o, report.uncomputed, "a formula but no saved result");
-    return SDB_OK;
+        IMPORT_DESCRIBE(o, "reading only sheet %s of %s (%s)", report.sheet, report.sheet_list,
+                        OPTION(o, "sheet", "SHEET"));
+    return report_empty_cells(o, &report);
 }
 
 sdb_status sdb__stream_enter_sheet(struct byte_stream *s, const void *head, size_t size)

@@ -1,89 +1,133 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * text_decoder.c: UTF-8, UTF-16 and Windows-1252.
+ * text_decoder.c: converts text with iconv, and validates UTF-8, which needs no conversion.
  *
- * Without a byte order mark the choice between UTF-8 and Windows-1252 waits for the first byte
- * above 127, which may come late in a file. Any bytes are valid Windows-1252, so that guess is made
- * only if they also look like Western text: Cyrillic, Greek and East Asian code pages have long
- * runs of high bytes, and Mac Roman and DOS put letters where Windows has punctuation.
+ * An encoding is never guessed, because nearly any bytes are valid in most code pages.
  */
 #include "engine/formats/tabular/text_decoder.h"
 
-#include <string.h>
+#include <assert.h>
+#include <errno.h>
+#include <pthread.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/dynamic_library.h"
 #include "engine/base/lanes.h"
-#include "engine/text/utf8.h"
-#include "engine/value/value.h"
+#include "engine/base/status.h"
 
-/* Code points of the bytes 0x80 to 0x9f; 0: undefined. */
-static const uint16_t windows_1252[32] = {
-    0x20ac, 0,      0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021, 0x02c6, 0x2030, 0x0160,
-    0x2039, 0x0152, 0,      0x017d, 0,      0,      0x2018, 0x2019, 0x201c, 0x201d, 0x2022,
-    0x2013, 0x2014, 0x02dc, 0x2122, 0x0161, 0x203a, 0x0153, 0,      0x017e, 0x0178};
+/* ---- iconv -------------------------------------------------------------------------------- */
 
-const char *sdb__decoder_name(const struct text_decoder *d)
+/* Where iconv is not in the C library, it is loaded at first use. */
+#if defined __APPLE__
+#define ICONV_SONAME "libiconv.so.2"
+#define ICONV_PREFIX ""
+#elif defined _WIN32
+#define ICONV_SONAME "iconv.so"
+#define ICONV_PREFIX "lib"
+#endif
+
+#ifdef ICONV_SONAME
+
+static struct {
+    void *(*start)(const char *to, const char *from);
+    size_t (*convert)(void *converter, char **from, size_t *size, char **to, size_t *room);
+    int (*finish)(void *converter);
+} iconv_calls;
+static struct library_problem iconv_problem;
+
+static void load_iconv_once(void)
 {
-    static const char *const names[] = {"UTF-8", "UTF-8", "UTF-16LE", "UTF-16BE", "Windows-1252"};
+    static const struct library_symbol symbols[] = {
+        {ICONV_PREFIX "iconv_open", (void *)&iconv_calls.start, false},
+        {ICONV_PREFIX "iconv", (void *)&iconv_calls.convert, false},
+        {ICONV_PREFIX "iconv_close", (void *)&iconv_calls.finish, false}};
 
-    return names[d->encoding];
+    sdb__library_load(ICONV_SONAME, symbols, sizeof symbols / sizeof *symbols, &iconv_problem);
 }
 
-static bool starts_with(const uint8_t *data, size_t size, const char *magic, size_t length)
+static sdb_status load_iconv(void)
 {
-    return size >= length && memcmp(data, magic, length) == 0;
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    (void)pthread_once(&once, load_iconv_once);
+    if (!*iconv_problem.text) return SDB_OK;
+    return FAIL(SDB_INVALID, "text that is not UTF-8 needs iconv: %s", iconv_problem.text);
 }
 
-#define STARTS_WITH(data, size, magic) starts_with((data), (size), (magic), sizeof(magic) - 1)
+#else
 
-const char *sdb__decoder_foreign_format(const uint8_t *data, size_t size)
+#include <iconv.h>
+
+static const struct {
+    __typeof__(iconv_open) *start;
+    __typeof__(iconv) *convert;
+    __typeof__(iconv_close) *finish;
+} iconv_calls = {iconv_open, iconv, iconv_close};
+
+static sdb_status load_iconv(void)
 {
-    if (STARTS_WITH(data, size, "\xd0\xcf\x11\xe0\xa1\xb1"))
-        return "an xls or encrypted Excel workbook; save the sheet as CSV or plain xlsx";
-    if (STARTS_WITH(data, size, "PAR1\x15"))
-        return "Parquet, which must be read from a regular file, by read_parquet() or --table";
-    if (STARTS_WITH(data, size, "SQLite format 3\0"))
-        return "an SQLite database; import it with: sdb import FILE SOURCE --format sqlite";
-    if (STARTS_WITH(data, size, "\xfd" "7zXZ\0")) return "compressed with xz; decompress it first";
-    if (size >= 10 && STARTS_WITH(data, size, "BZh") && memcmp(data + 4, "1AY&SY", 6) == 0)
-        return "compressed with bzip2; decompress it first";
-    if (STARTS_WITH(data, size, "\xff\xfe\0\0") || STARTS_WITH(data, size, "\0\0\xfe\xff"))
-        return "UTF-32; convert it to UTF-8 with iconv";
-    return STARTS_WITH(data, size, "%PDF-1.") ? "a PDF document" : NULL;
+    return SDB_OK;
 }
 
-/* Separators and digits are ASCII, so UTF-16 has zero bytes, nearly all on one side. */
-static sdb_import_encoding guess_utf16(const uint8_t *data, size_t size)
+#endif
+
+/* ---- choosing the encoding ---------------------------------------------------------------- */
+
+size_t sdb__decoder_mark(const void *data, size_t size, const char **out_encoding)
 {
-    enum { SAMPLE_BYTES = 1024 };
-    size_t zeros[2] = {0, 0};
+    static const struct {
+        const char *bytes, *encoding;
+        size_t size;
+    } marks[] = {{"\xef\xbb\xbf", "UTF-8", 3},
+                 {"\xff\xfe\0\0", "UTF-32LE", 4},
+                 {"\0\0\xfe\xff", "UTF-32BE", 4},
+                 {"\xff\xfe", "UTF-16LE", 2},
+                 {"\xfe\xff", "UTF-16BE", 2}};
 
-    if (size > SAMPLE_BYTES) size = SAMPLE_BYTES;
-    for (size_t i = 0; i < size; i++) zeros[i % 2] += data[i] == 0;
-    if (zeros[1] >= 2 && zeros[1] > size / 8 + zeros[0] * 8) return SDB_IMPORT_UTF16LE;
-    return zeros[0] >= 2 && zeros[0] > size / 8 + zeros[1] * 8 ? SDB_IMPORT_UTF16BE : 0;
-}
-
-size_t sdb__decoder_start(struct text_decoder *d, const uint8_t *data, size_t size)
-{
-    const bool is_utf16 = d->encoding == SDB_IMPORT_UTF16LE || d->encoding == SDB_IMPORT_UTF16BE;
-    const bool is_little = STARTS_WITH(data, size, "\xff\xfe");
-
-    if (!is_utf16 && STARTS_WITH(data, size, "\xef\xbb\xbf")) {
-        if (!d->encoding) d->encoding = SDB_IMPORT_UTF8;
-        d->has_bom = true;
-        return 3;
+    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++) {
+        if (size < marks[i].size || memcmp(data, marks[i].bytes, marks[i].size) != 0) continue;
+        *out_encoding = marks[i].encoding;
+        return marks[i].size;
     }
-    if ((is_utf16 || !d->encoding) && (is_little || STARTS_WITH(data, size, "\xfe\xff"))) {
-        d->encoding = is_little ? SDB_IMPORT_UTF16LE : SDB_IMPORT_UTF16BE;
-        d->has_bom = true;
-        return 2;
-    }
-    if (!d->encoding) d->encoding = d->is_unchecked ? SDB_IMPORT_UTF8 : guess_utf16(data, size);
     return 0;
 }
 
-/* ---- UTF-8 -------------------------------------------------------------------------------- */
+bool sdb__decoder_looks_wide(const void *data, size_t size)
+{
+    const char *bytes = data;
+    size_t at = 0;
+
+    while (at < size && bytes[at] && bytes[at] != '\n' && bytes[at] != '\r') at++;
+    return at < size && (!bytes[at] || (at + 1 < size && !bytes[at + 1]));
+}
+
+sdb_status sdb__decoder_open(struct text_decoder *d, const char *encoding)
+{
+    void *converter;
+
+    sdb__decoder_close(d);
+    if (!encoding || !ascii_casecmp(encoding, "UTF-8") || !ascii_casecmp(encoding, "UTF8"))
+        return SDB_OK;
+    /* To iconv, an empty name means the encoding of the locale. */
+    if (!*encoding) return FAIL(SDB_INVALID, "the name of the encoding is empty");
+    TRY(load_iconv());
+    converter = iconv_calls.start("UTF-8", encoding);
+    if ((intptr_t)converter == -1)
+        return errno == ENOMEM ? SDB_NOMEM
+                               : FAIL(SDB_INVALID, "unknown encoding \"%.60s\"; use a name that "
+                                      "iconv -l lists, such as " LIKELY_ENCODINGS, encoding);
+    d->name = encoding;
+    d->converter = converter;
+    return SDB_OK;
+}
+
+void sdb__decoder_close(struct text_decoder *d)
+{
+    if (d->name) (void)iconv_calls.finish(d->converter);
+    d->name = NULL;
+}
+
+/* ---- decoding ----------------------------------------------------------------------------- */
 
 static const uint8_t *skip_ascii(const uint8_t *at, const uint8_t *end)
 {
@@ -102,136 +146,49 @@ static const uint8_t *skip_ascii(const uint8_t *at, const uint8_t *end)
     return at;
 }
 
-static void copy_until(const uint8_t **from, const uint8_t *stop, uint8_t **to)
+static const uint8_t *skip_utf8(const uint8_t *at, const uint8_t *end)
 {
-    memcpy(*to, *from, (size_t)(stop - *from));
-    *to += stop - *from;
-    *from = stop;
-}
-
-static enum decode_event run_utf8(const uint8_t **from, const uint8_t *end, bool is_last,
-                                  uint8_t **to)
-{
-    const uint8_t *at = *from;
     int length = 1;
 
     while (length > 0 && (at = skip_ascii(at, end)) < end)
         while (at < end && *at >= 0x80 && (length = utf8_sequence(at, end)) > 0) at += length;
-    copy_until(from, at, to);
-    return length == 0 || (length < 0 && is_last) ? DECODE_INVALID : DECODE_OK;
+    return at;
 }
 
-/* Is more of the text that is not ASCII invalid UTF-8 than valid? */
-static bool is_mostly_invalid(const uint8_t *at, const uint8_t *end, bool is_last)
+static enum decode_result copy_utf8(bool is_unchecked, const uint8_t **from, const uint8_t *end,
+                                    bool is_last, uint8_t **to, const uint8_t *to_end)
 {
-    size_t valid = 0, invalid = 0;
+    const uint8_t *limit = end - *from > to_end - *to ? *from + (to_end - *to) : end;
+    const uint8_t *stop = is_unchecked ? limit : skip_utf8(*from, limit);
 
-    while ((at = skip_ascii(at, end)) < end) {
-        const int length = utf8_sequence(at, end);
-
-        if (length < 0 && !is_last) break;
-        valid += length > 0;
-        invalid += length <= 0;
-        at += length > 0 ? length : 1;
-    }
-    return invalid > valid;
+    memcpy(*to, *from, (size_t)(stop - *from));
+    *to += stop - *from;
+    *from = stop;
+    if (stop < limit && utf8_sequence(stop, limit) == 0) return DECODE_INVALID;
+    if (limit < end) return DECODE_FULL;
+    return stop < end && is_last ? DECODE_INVALID : DECODE_DONE;
 }
 
-/* ---- Windows-1252 ------------------------------------------------------------------------- */
-
-/* Does the high byte at `at` make no sense between its neighbours? */
-static bool is_implausible(const uint8_t *at, const uint8_t *begin, const uint8_t *end)
+enum decode_result sdb__decoder_run(struct text_decoder *d, const uint8_t **from,
+                                    const uint8_t *end, bool is_last, uint8_t **to,
+                                    const uint8_t *to_end)
 {
-    enum { LETTER_RUN_MAX = 3 };
-    /* Signs and capitals that do not occur inside a lower-case word. */
-    static const char not_in_words[] = "\x82\x83\x84\x86\x87\x88\x89\x8a\x8b\x8c\x8e\x93\x94\x98"
-                                       "\x9b\x9f\xa1\xa2\xa4\xa5\xb1\xb3\xb6\xb9\xbc\xbe\xbf";
-    /* äöüÄÖÜßáàéèêíóúçñÉ. */
-    static const char common[] = "\xe4\xf6\xfc\xc4\xd6\xdc\xdf\xe1\xe0\xe9\xe8\xea\xed\xf3\xfa\xe7"
-                                 "\xf1\xc9";
-    bool is_common = true;
-    int run = 0, kinds = 0;
+    size_t size = (size_t)(end - *from), room = (size_t)(to_end - *to), valid;
+    char *in, *out = (char *)*to;
+    int error = 0;
 
-    if (*at < 0xa0 && !windows_1252[*at - 0x80]) return true;
-    if (at > begin && at + 1 < end && ascii_is_lower(at[-1]) && ascii_is_lower(at[1]))
-        return strchr(not_in_words, *at) != NULL;
-    /* Repeated bytes are rules and padding, not words. */
-    for (; at + run < end && at[run] > 0xa0 && run <= LETTER_RUN_MAX; run++) {
-        kinds += !run || at[run] != at[run - 1];
-        is_common = is_common && strchr(common, at[run]);
-    }
-    return kinds > LETTER_RUN_MAX && !is_common;
-}
-
-/* The UTF-8 forms of Latin letters and of typographic punctuation. */
-static bool is_surely_utf8(const uint8_t *at, const uint8_t *end)
-{
-    const int length = utf8_sequence(at, end);
-
-    return (length == 2 && *at == 0xc3) || (length == 3 && *at == 0xe2 && at[1] <= 0x82);
-}
-
-static enum decode_event run_1252(const struct text_decoder *d, const uint8_t **from,
-                                  const uint8_t *end, uint8_t **to)
-{
-    const uint8_t *begin = *from;
-
-    for (;;) {
-        uint32_t code;
-
-        copy_until(from, skip_ascii(*from, end), to);
-        if (*from == end) return DECODE_OK;
-        if (d->is_guessed && is_surely_utf8(*from, end)) return DECODE_MIXED;
-        if (d->is_guessed && is_implausible(*from, begin, end)) return DECODE_UNKNOWN;
-        code = *(*from)++;
-        if (code < 0xa0 && windows_1252[code - 0x80]) code = windows_1252[code - 0x80];
-        *to += utf8_put(*to, code);
-    }
-}
-
-/* ---- UTF-16 ------------------------------------------------------------------------------- */
-
-static enum decode_event run_utf16(bool is_big, const uint8_t **from, const uint8_t *end,
-                                   bool is_last, uint8_t **to)
-{
-    while (end - *from >= 2) {
-        const uint8_t *at = *from;
-        uint32_t code = (uint32_t)at[!is_big] << 8 | at[is_big], low;
-
-        if (code < 0x80) {
-            *(*to)++ = (uint8_t)code;
-            *from += 2;
-            continue;
-        }
-        if (code >= 0xd800 && code < 0xe000) {
-            if (end - at < 4) break;
-            low = (uint32_t)at[2 + !is_big] << 8 | at[2 + is_big];
-            if (code >= 0xdc00 || low < 0xdc00 || low >= 0xe000) return DECODE_INVALID;
-            code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
-            *from += 2;
-        }
-        *from += 2;
-        *to += utf8_put(*to, code);
-    }
-    return is_last && *from < end ? DECODE_INVALID : DECODE_OK;
-}
-
-enum decode_event sdb__decoder_run(struct text_decoder *d, const uint8_t **from, const uint8_t *end,
-                                   bool is_last, uint8_t **to)
-{
-    enum { EVIDENCE_BYTES = 64 };
-    const uint8_t *high;
-
-    if (d->encoding == SDB_IMPORT_UTF16LE || d->encoding == SDB_IMPORT_UTF16BE)
-        return run_utf16(d->encoding == SDB_IMPORT_UTF16BE, from, end, is_last, to);
-    if (d->encoding == SDB_IMPORT_WINDOWS_1252) return run_1252(d, from, end, to);
-    if (d->encoding && !d->is_unchecked) return run_utf8(from, end, is_last, to);
-    high = d->encoding ? end : skip_ascii(*from, end);
-    copy_until(from, high, to);
-    if (high == end || (!is_last && end - high < EVIDENCE_BYTES && !memchr(high, '\n',
-                                                                          (size_t)(end - high))))
-        return DECODE_OK;
-    d->is_guessed = is_mostly_invalid(high, end, is_last);
-    d->encoding = d->is_guessed ? SDB_IMPORT_WINDOWS_1252 : SDB_IMPORT_UTF8;
-    return d->is_guessed ? DECODE_GUESSED_1252 : run_utf8(from, end, is_last, to);
+    assert(*from <= end && *to <= to_end);
+    if (!d->name) return copy_utf8(d->is_unchecked, from, end, is_last, to, to_end);
+    memcpy((void *)&in, (const void *)from, sizeof in); /* iconv() lacks const */
+    /* The second call writes a letter that was held back in case an accent followed. */
+    if (iconv_calls.convert(d->converter, &in, &size, &out, &room) == (size_t)-1 ||
+        (is_last && iconv_calls.convert(d->converter, NULL, NULL, &out, &room) == (size_t)-1))
+        error = errno;
+    *from = end - size;
+    /* From UCS-4, glibc passes numbers that are beyond Unicode. */
+    valid = (size_t)(skip_utf8(*to, (uint8_t *)out) - *to);
+    *to += valid;
+    if (*to != (uint8_t *)out) return DECODE_INVALID;
+    if (error == E2BIG) return DECODE_FULL;
+    return !error || (error == EINVAL && !is_last) ? DECODE_DONE : DECODE_INVALID;
 }

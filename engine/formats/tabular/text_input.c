@@ -10,13 +10,12 @@
 
 #include "engine/base/ascii.h"
 
-enum { BLOCK_BYTES = 64 << 10, START_BYTES = 4, UTF8_MARK_BYTES = 3 };
+enum { BLOCK_BYTES = 64 << 10, START_BYTES = DECODER_MARK_MAX, UTF8_MARK_BYTES = 3 };
 
 sdb_status sdb__input_init(struct sdb_input *in, const char *path,
                            const sdb_import_options *options)
 {
     *in = (struct sdb_input){.options = *options, .line = 1};
-    in->decoder.encoding = options->encoding;
     in->decoder.is_unchecked = options->flags & SDB_IMPORT_ANY_BYTES;
     if (path && !(in->path = sdb__mem_strdup(options->allocator, path))) return SDB_NOMEM;
     if (options->name == path) in->options.name = in->path;
@@ -26,7 +25,9 @@ sdb_status sdb__input_init(struct sdb_input *in, const char *path,
 sdb_status sdb__input_init_like(struct sdb_input *in, const struct sdb_input *other,
                                 int (*progress)(void *, uint64_t, uint64_t), void *context)
 {
-    *in = (struct sdb_input){.options = other->options, .line = 1, .decoder = other->decoder};
+    *in = (struct sdb_input){.options = other->options, .line = 1};
+    in->decoder.is_unchecked = other->decoder.is_unchecked;
+    in->decoder.has_bom = other->decoder.has_bom;
     in->options.notice = NULL;
     in->options.progress = progress;
     in->options.context = context;
@@ -41,6 +42,7 @@ void sdb__input_park(struct sdb_input *in)
     if (in->block) sdb__mem_free(in->options.allocator, in->block);
     in->data = NULL;
     in->block = NULL;
+    sdb__decoder_close(&in->decoder);
     if (in->stream.options) sdb__stream_park(&in->stream);
 }
 
@@ -72,61 +74,79 @@ static sdb_status fail_encoding(const struct sdb_input *in)
 {
     const sdb_import_options *o = &in->options;
 
-    if (in->problem == DECODE_UNKNOWN)
-        return IMPORT_FAIL(o, SDB_INVALID, "line %llu is not UTF-8, and does not look like "
-                           "Windows-1252; convert the file to UTF-8 (iconv -f ENCODING -t utf-8), "
-                           "or use %s", last_line(in), OPTION(o, "encoding", "windows-1252"));
-    if (in->problem == DECODE_MIXED)
-        return IMPORT_FAIL(o, SDB_INVALID, "line %llu is UTF-8, but earlier text is not; the file "
-                           "mixes encodings, so fix it or use %s", last_line(in),
-                           OPTION(o, "encoding", "windows-1252"));
-    return IMPORT_FAIL(o, SDB_INVALID, "line %llu is not valid %s; if the file has another "
-                       "encoding, use %s", last_line(in), sdb__decoder_name(&in->decoder),
-                       OPTION(o, "encoding", "windows-1252"));
+    if (in->decoder.has_bom)
+        return IMPORT_FAIL(o, SDB_INVALID, "line %llu is not valid %s, which the file's byte order "
+                           "mark declares", last_line(in), decoder_name(&in->decoder));
+    return IMPORT_FAIL(o, SDB_INVALID, "line %llu is not valid %s; save the file as UTF-8, or give "
+                       "its encoding with %s, such as " LIKELY_ENCODINGS, last_line(in),
+                       decoder_name(&in->decoder), OPTION(o, "encoding", "NAME"));
 }
 
-/* Can decoding continue after this event? */
-static bool accepts(struct sdb_input *in, enum decode_event event)
+static sdb_status decode(struct sdb_input *in, const uint8_t *from, const uint8_t *end)
 {
-    const sdb_import_options *o = &in->options;
-
-    if (event == DECODE_GUESSED_1252) return true;
-    if (!(o->flags & SDB_IMPORT_KEEP_BAD_UTF8) || in->decoder.encoding == SDB_IMPORT_UTF16LE ||
-        in->decoder.encoding == SDB_IMPORT_UTF16BE)
-        return false;
-    IMPORT_WARN(o, "line %llu has an unknown or mixed encoding; from there on, bytes are kept as "
-                "they are", last_line(in));
-    in->has_warned = true;
-    in->decoder = (struct text_decoder){.encoding = SDB_IMPORT_UTF8, .is_unchecked = true};
-    return true;
-}
-
-static void decode(struct sdb_input *in, const uint8_t *from, const uint8_t *end)
-{
-    const uint8_t *const block = from;
-    const size_t filled = in->filled;
-    enum decode_event event;
-    unsigned long long guessed_line = 0;
+    enum { CHARACTER_BYTES_MAX = 32 }; /* one character may give several code points */
+    enum decode_result result;
 
     do {
-        uint8_t *to = (uint8_t *)in->data + in->filled;
+        const size_t room = (size_t)(end - from) + CHARACTER_BYTES_MAX;
+        uint8_t *to;
 
-        event = sdb__decoder_run(&in->decoder, &from, end, in->has_stream_ended, &to);
+        TRY(sdb__mem_reserve(in->options.allocator, &in->data, &in->capacity,
+                             in->filled + room + INPUT_PADDING, 1));
+        to = (uint8_t *)in->data + in->filled;
+        result = sdb__decoder_run(&in->decoder, &from, end, in->has_stream_ended, &to,
+                                  (uint8_t *)in->data + in->capacity - INPUT_PADDING);
         in->filled = (size_t)(to - (uint8_t *)in->data);
-        if (event != DECODE_GUESSED_1252) continue;
-        guessed_line = last_line(in);
-        from = block; /* the guess is checked against the bytes before, too */
-        in->filled = filled;
-    } while (event != DECODE_OK && accepts(in, event));
-    if (guessed_line && event == DECODE_OK && !in->has_warned)
-        IMPORT_WARN(&in->options, "line %llu is not UTF-8; reading the file as Windows-1252 (%s)",
-                    guessed_line, OPTION(&in->options, "encoding", "NAME"));
-    /* A later pass may have other block boundaries, and must not come to another verdict. */
-    if (in->has_stream_ended && event == DECODE_OK) in->decoder.is_guessed = false;
-    in->problem = (uint8_t)event;
+    } while (result == DECODE_FULL);
+    in->problem = result == DECODE_INVALID;
     in->undecoded = (size_t)(end - from);
     memmove(in->block, from, in->undecoded);
     memset(in->data + in->filled, 0, INPUT_PADDING);
+    return SDB_OK;
+}
+
+static bool has_magic(const uint8_t *data, size_t size, const char *magic, size_t length)
+{
+    return size >= length && memcmp(data, magic, length) == 0;
+}
+
+#define HAS_MAGIC(data, size, magic) has_magic((data), (size), (magic), sizeof(magic) - 1)
+
+/* Describes a file that starts like a known format other than text; otherwise NULL. */
+static const char *foreign_format(const uint8_t *data, size_t size)
+{
+    if (HAS_MAGIC(data, size, "\xd0\xcf\x11\xe0\xa1\xb1"))
+        return "an xls or encrypted Excel workbook; save the sheet as CSV or plain xlsx";
+    if (HAS_MAGIC(data, size, "PAR1\x15"))
+        return "Parquet, which must be read from a regular file, by read_parquet() or --table";
+    if (HAS_MAGIC(data, size, "SQLite format 3\0"))
+        return "an SQLite database; import it with: sdb import FILE SOURCE --format sqlite";
+    if (HAS_MAGIC(data, size, "\xfd" "7zXZ\0")) return "compressed with xz; decompress it first";
+    if (size >= 10 && HAS_MAGIC(data, size, "BZh") && memcmp(data + 4, "1AY&SY", 6) == 0)
+        return "compressed with bzip2; decompress it first";
+    return HAS_MAGIC(data, size, "%PDF-1.") ? "a PDF document" : NULL;
+}
+
+/* Chooses the encoding from the first `size` bytes. *out_mark: those of a byte order mark. */
+static sdb_status start_text(struct sdb_input *in, size_t size, size_t *out_mark)
+{
+    const sdb_import_options *o = &in->options;
+    const char *format = foreign_format(in->block, size);
+    const char *encoding = in->stream.is_sheet ? "UTF-8" : o->encoding_name;
+
+    if (format && !o->encoding_name) return IMPORT_FAIL(o, SDB_INVALID, "the file is %s", format);
+    if ((o->sheet || o->range) && !in->stream.is_sheet)
+        return IMPORT_FAIL(o, SDB_INVALID, "a %s is given, but the file is not a workbook",
+                           o->sheet ? "sheet" : "range");
+    *out_mark = sdb__decoder_mark(in->block, size, &encoding);
+    if (!encoding && !in->decoder.is_unchecked && sdb__decoder_looks_wide(in->block, size))
+        return IMPORT_FAIL(o, SDB_INVALID, "the file has NUL bytes, so it is binary, or UTF-16 "
+                           "without a byte order mark; if it is text, use %s, such as utf-16le, "
+                           "utf-16be or utf-8", OPTION(o, "encoding", "NAME"));
+    in->decoder.has_bom = *out_mark > 0;
+    TRY(sdb__decoder_open(&in->decoder, encoding));
+    in->has_started = true;
+    return SDB_OK;
 }
 
 static sdb_status read_block(struct sdb_input *in)
@@ -143,23 +163,10 @@ static sdb_status read_block(struct sdb_input *in)
         TRY(sdb__stream_enter_sheet(&in->stream, in->block, size));
         TRY(sdb__stream_read(&in->stream, in->block, BLOCK_BYTES, &got));
         size = got;
-        in->decoder.encoding = SDB_IMPORT_UTF8;
     }
     in->has_stream_ended = !got;
-    if (!in->has_started) {
-        const char *format = sdb__decoder_foreign_format(in->block, size);
-
-        if (format && !o->encoding) return IMPORT_FAIL(o, SDB_INVALID, "the file is %s", format);
-        if ((o->sheet || o->range) && !in->stream.is_sheet)
-            return IMPORT_FAIL(o, SDB_INVALID, "a %s is given, but the file is not a workbook",
-                               o->sheet ? "sheet" : "range");
-        mark = sdb__decoder_start(&in->decoder, in->block, size);
-        in->has_started = true;
-    }
-    TRY(sdb__mem_reserve(o->allocator, &in->data, &in->capacity,
-                         in->filled + size * DECODER_GROWTH + INPUT_PADDING, 1));
-    decode(in, in->block + mark, in->block + size);
-    return SDB_OK;
+    if (!in->has_started) TRY(start_text(in, size, &mark));
+    return decode(in, in->block + mark, in->block + size);
 }
 
 /* ---- the window --------------------------------------------------------------------------- */
@@ -263,8 +270,7 @@ sdb_status sdb__input_seek(struct sdb_input *in, uint64_t offset, uint64_t line)
 bool sdb__input_can_jump(const struct sdb_input *in)
 {
     return in->path && in->stream.version && in->stream.codec == SDB_IMPORT_UNCOMPRESSED &&
-           !in->stream.is_sheet && in->decoder.encoding <= SDB_IMPORT_UTF8 && !in->problem &&
-           !in->options.skip_footer;
+           !in->stream.is_sheet && !in->decoder.name && !in->problem && !in->options.skip_footer;
 }
 
 static void empty_window(struct sdb_input *in, uint64_t offset, uint64_t line)
@@ -272,8 +278,7 @@ static void empty_window(struct sdb_input *in, uint64_t offset, uint64_t line)
     in->at = in->end = in->filled = in->undecoded = 0;
     in->offset = offset;
     in->line = line;
-    in->is_last = in->has_stream_ended = false;
-    in->problem = DECODE_OK;
+    in->is_last = in->has_stream_ended = in->problem = false;
 }
 
 void sdb__input_jump(struct sdb_input *in, uint64_t offset, uint64_t line)

@@ -27,8 +27,7 @@ struct sdb_input {
     uint8_t *block;  /* decompressed bytes; the first `undecoded` are left from the last read */
     size_t undecoded;
     bool has_started, has_stream_ended;
-    bool has_warned;
-    uint8_t problem; /* enum decode_event: why the text stops at `filled` */
+    bool problem;    /* the text stops at `filled`, because the next bytes are invalid */
     char *path;      /* NULL: standard input */
 };
 

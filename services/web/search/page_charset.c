@@ -4,7 +4,7 @@
  *
  * A byte order mark decides first, then Content-Type, then <meta> or the XML declaration. A label
  * that the web does not know gives way to the next source (HTML, 13.2.3.2), and counts at last if
- * iconv knows it. Without any label, the text must be UTF-8 or look like Windows-1252.
+ * iconv knows it. Without any label, the text must be UTF-8.
  */
 #include "engine/formats/tabular/text_decoder.h"
 #include "services/web/search/page_content.h"
@@ -54,29 +54,6 @@ static const char *prescan(sdb_slice bytes, char label[LABEL_BYTES])
     return NULL;
 }
 
-/* Reads text that is not valid UTF-8, although it says so or names no charset. */
-static sdb_status guess(sdb_slice bytes, bool claims_utf8, struct text_writer *out,
-                        const char **out_encoding)
-{
-    const uint8_t *from = bytes.data, *end = from + bytes.size;
-    struct text_decoder decoder = {0};
-    enum decode_event event;
-    uint8_t *to;
-
-    TRY(sdb__buffer_reserve(out->allocator, &out->buffer, DECODER_GROWTH * bytes.size));
-    to = out->buffer.data;
-    do {
-        event = sdb__decoder_run(&decoder, &from, end, true, &to);
-    } while (event == DECODE_GUESSED_1252);
-    if (event == DECODE_OK) {
-        out->buffer.size = (size_t)(to - out->buffer.data);
-        *out_encoding = claims_utf8 ? NULL : "CP1252";
-        return SDB_OK;
-    }
-    if (claims_utf8) return sdb__encoding_decode(bytes, "UTF-8", out);
-    return FAIL(SDB_INVALID, "the text is not UTF-8, UTF-16 or Windows-1252, and names no charset");
-}
-
 /* Text may have a few stray NUL bytes. */
 static bool is_binary(sdb_slice bytes)
 {
@@ -90,28 +67,25 @@ static bool is_binary(sdb_slice bytes)
 sdb_status sdb__content_decode(sdb_slice bytes, bool is_html, const char *content_type,
                                struct text_writer *out, const char **out_encoding)
 {
-    struct text_decoder decoder = {0};
     char label[LABEL_BYTES] = "";
-    const char *encoding;
-    size_t mark;
+    const char *encoding = NULL;
+    const size_t mark = sdb__decoder_mark(bytes.data, bytes.size, &encoding);
 
-    if (slice_starts_with(bytes, (sdb_slice){"\xff\xfe\0\0", 4}) ||
-        slice_starts_with(bytes, (sdb_slice){"\0\0\xfe\xff", 4}))
-        return sdb__encoding_decode(bytes, "UTF-32", out);
-    mark = sdb__decoder_start(&decoder, bytes.data, bytes.size);
     bytes = (sdb_slice){(const char *)bytes.data + mark, bytes.size - mark};
-    if (decoder.encoding) return sdb__encoding_decode(bytes, sdb__decoder_name(&decoder), out);
+    if (mark) return sdb__encoding_decode(bytes, encoding, out);
     if (content_type) find_label(content_type, strchr(content_type, 0), "charset", label);
-    encoding = mark ? "UTF-8" : sdb__encoding_of_label(label);
+    encoding = sdb__encoding_of_label(label);
     if (!encoding && is_html) encoding = prescan(bytes, label);
-    if (encoding && strcmp(encoding, "UTF-8") != 0) {
+    if (encoding) {
         *out_encoding = strncmp(encoding, "UTF-", 4) ? encoding : NULL;
         return sdb__encoding_decode(bytes, encoding, out);
     }
-    if (!encoding && *label && sdb__encoding_decode(bytes, label, out) == SDB_OK) return SDB_OK;
-    if (!encoding && is_binary(bytes)) return FAIL(SDB_INVALID, "the content is binary");
+    if (*label && sdb__encoding_decode(bytes, label, out) == SDB_OK) return SDB_OK;
+    if (is_binary(bytes)) return FAIL(SDB_INVALID, "the content is binary, or UTF-16 without a "
+                                                   "byte order mark");
     if (!utf8_is_valid(bytes.data, bytes.size))
-        return guess(bytes, encoding != NULL, out, out_encoding);
+        return FAIL(SDB_INVALID, "the text is not UTF-8; declare its charset, such as "
+                                 "windows-1252, in Content-Type or <meta>, or save it as UTF-8");
     sdb__write_bytes(out, bytes.data, bytes.size);
     return SDB_OK;
 }

@@ -7,11 +7,10 @@
  */
 #include "services/web/search/web_encodings.h"
 
-#include <errno.h>
 #include <iconv.h>
 
 #include "engine/base/ascii.h"
-#include "engine/text/utf8.h"
+#include "engine/formats/tabular/text_decoder.h"
 
 /* The labels of section 4.2, between spaces. "replacement" is left out: it decodes nothing. */
 static const char *const web_encodings[][2] = {
@@ -78,7 +77,7 @@ const char *sdb__encoding_of_label(const char *label)
 
 static bool is_converter(iconv_t converter) { return (intptr_t)converter != -1; }
 
-/* Converts one character, and returns the size of the result, or 0. */
+/* Encodes one character, and returns the size of the result, or 0. */
 static size_t convert_character(iconv_t converter, const void *bytes, size_t size, char out[16])
 {
     char copy[4], *from = copy, *to = out;
@@ -100,14 +99,14 @@ static const char *second_table(const char *encoding)
 }
 
 /* Decodes a character that the first table lacks. Returns the number of its bytes, or 0. */
-static size_t decode_extension(iconv_t second, const char *encoding, sdb_slice rest,
+static size_t decode_extension(struct text_decoder *second, const char *encoding, sdb_slice rest,
                                struct text_writer *out)
 {
     const uint8_t *at = rest.data;
     const size_t size = *at == 0x80 ? 1 : 2;
     uint8_t pair[2] = {at[0], rest.size > 1 ? at[1] : 0};
-    char text[16];
-    size_t length;
+    uint8_t text[16], *to = text;
+    const uint8_t *from = pair;
 
     if (size > rest.size) return 0;
     if (!strcmp(encoding, "EUC-JP")) { /* Shift_JIS arranges the same table in rows of 188 */
@@ -117,40 +116,38 @@ static size_t decode_extension(iconv_t second, const char *encoding, sdb_slice r
         pair[0] = (uint8_t)(pointer / 188 + (pointer / 188 < 0x1f ? 0x81 : 0xc1));
         pair[1] = (uint8_t)(pointer % 188 + (pointer % 188 < 0x3f ? 0x40 : 0x41));
     }
-    length = convert_character(second, pair, size, text);
-    sdb__write_bytes(out, text, length);
-    return length ? size : 0;
+    if (sdb__decoder_run(second, &from, pair + size, true, &to, text + sizeof text) != DECODE_DONE)
+        return 0;
+    sdb__write_bytes(out, text, (size_t)(to - text));
+    return size;
 }
 
 sdb_status sdb__encoding_decode(sdb_slice bytes, const char *encoding, struct text_writer *out)
 {
-    const size_t unit = ascii_ncasecmp(encoding, "utf-16", 6) ? 1 : 2;
-    iconv_t converter = iconv_open("UTF-8", encoding), second = converter;
-    char *from;
+    const size_t unit = !ascii_ncasecmp(encoding, "utf-32", 6)   ? 4
+                        : !ascii_ncasecmp(encoding, "utf-16", 6) ? 2 : 1;
+    const uint8_t *from = bytes.data, *const end = from + bytes.size;
+    struct text_decoder first = {0}, second = {0};
+    sdb_status status = sdb__decoder_open(&first, encoding);
 
-    if (!is_converter(converter)) return FAIL(SDB_INVALID, "unknown charset %s", encoding);
-    if (second_table(encoding)) second = iconv_open("UTF-8", second_table(encoding));
-    if (!is_converter(second)) second = converter;
-    memcpy((void *)&from, (const void *)&bytes.data, sizeof from); /* iconv() lacks const */
-    for (bool is_last = false; !is_last;) {
-        char chunk[16384], *to = chunk;
-        size_t room = sizeof chunk, taken = 0;
-        bool is_invalid;
+    if (status == SDB_OK) status = sdb__decoder_open(&second, second_table(encoding));
+    for (enum decode_result result = DECODE_FULL; status == SDB_OK && result != DECODE_DONE;) {
+        uint8_t chunk[16384], *to = chunk;
+        size_t taken = 0;
 
-        is_last = bytes.size < unit;
-        is_invalid = iconv(converter, is_last ? NULL : &from, &bytes.size, &to, &room) ==
-                         (size_t)-1 && errno != E2BIG;
-        sdb__write_bytes(out, chunk, sizeof chunk - room);
-        if (!is_invalid || bytes.size < unit) continue;
-        if (second != converter)
-            taken = decode_extension(second, encoding, (sdb_slice){from, bytes.size}, out);
+        result = sdb__decoder_run(&first, &from, end, true, &to, chunk + sizeof chunk);
+        sdb__write_bytes(out, chunk, (size_t)(to - chunk));
+        if (result != DECODE_INVALID) continue;
+        if (second.name && from < end)
+            taken = decode_extension(&second, encoding, (sdb_slice){from, (size_t)(end - from)},
+                                     out);
         if (!taken) write_text(out, "\xef\xbf\xbd");
+        if ((size_t)(end - from) < unit) break;
         from += taken ? taken : unit;
-        bytes.size -= taken ? taken : unit;
     }
-    if (second != converter) (void)iconv_close(second);
-    (void)iconv_close(converter);
-    return SDB_OK;
+    sdb__decoder_close(&second);
+    sdb__decoder_close(&first);
+    return status;
 }
 
 /* A character that the encoding lacks becomes a numeric character reference, as in a form. */

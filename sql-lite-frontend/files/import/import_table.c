@@ -213,9 +213,9 @@ static void report_missing_columns(const struct table_load *load)
         if (k == load->count && !missing++) first = name;
     }
     if (first)
-        IMPORT_WARN(&load->options, "the file lacks %u column%s of the table (%s%s); defaults were "
-                    "used", missing, plural(missing), EXCERPT(first, strlen(first)),
-                    missing > 1 ? ", ..." : "");
+        IMPORT_DESCRIBE(&load->options, "the file lacks %u column%s of the table (%s%s); defaults "
+                        "were used", missing, plural(missing), EXCERPT(first, strlen(first)),
+                        missing > 1 ? ", ..." : "");
 }
 
 static sdb_status make_room(struct table_load *load, unsigned count)

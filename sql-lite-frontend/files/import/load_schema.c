@@ -164,8 +164,8 @@ static sdb_status run_widening(struct table_load *load, unsigned column, struct 
 
     TRY(sdb__load_run(load, text));
     if (strcmp(type, "ANY") != 0)
-        IMPORT_WARN(&load->options, "widened the column %s to %.200s", EXCERPT(name, strlen(name)),
-                    type);
+        IMPORT_DESCRIBE(&load->options, "widened the column %s to %.200s",
+                        EXCERPT(name, strlen(name)), type);
     return SDB_OK;
 }
 
@@ -317,18 +317,23 @@ static sdb_status alter_without_rounding(struct table_load *load, unsigned colum
     return sdb__load_alter(load, column, kept, "JSON");
 }
 
-static sdb_status warn_of_narrow_member(struct table_load *load, const char *name,
-                                        struct strict own, struct strict other)
+static sdb_status fail_narrow_column(const struct table_load *load, const char *name,
+                                     const char *own, const char *other)
+{
+    return IMPORT_FAIL(&load->options, SDB_INVALID, "column %s is %.120s, which cannot keep the "
+                       "file's values of type %.120s; change it with ALTER TABLE, or convert them "
+                       "with INSERT ... SELECT", EXCERPT(name, strlen(name)), own, other);
+}
+
+static sdb_status check_narrow_member(struct table_load *load, const char *name, struct strict own,
+                                      struct strict other)
 {
     struct strict unused;
     const sdb_status status = sdb__members_merge(&load->arena, own, other, keeps_values, &unused);
 
     if (status != SDB_END) return status;
     if (!load->reader && sdb__type_may_round(other, own)) return SDB_OK; /* see avoid_rounding */
-    IMPORT_WARN(&load->options, "values of column %s may be rounded, because it is %.200s and the "
-                "file has %.200s", EXCERPT(name, strlen(name)), sdb__strict_base_name(own),
-                sdb__strict_base_name(other));
-    return SDB_OK;
+    return fail_narrow_column(load, name, sdb__strict_base_name(own), sdb__strict_base_name(other));
 }
 
 /* `declared` is a list, a struct or JSON with such a shape. */
@@ -364,7 +369,7 @@ static sdb_status widen_column(struct table_load *load, unsigned column, struct 
         return sdb__load_alter(load, column, "", "JSON");
     TRY(status);
     return own.type == other.type && !is_json
-               ? warn_of_narrow_member(load, load->names[column], both, other) : SDB_OK;
+               ? check_narrow_member(load, load->names[column], both, other) : SDB_OK;
 }
 
 static sdb_status fit_column(struct table_load *load, unsigned column)
@@ -385,9 +390,6 @@ static sdb_status fit_column(struct table_load *load, unsigned column)
     own = table->columns[number].strict;
     if (sdb__type_name_is_nested(declared, true))
         TRY(sdb__nested_type_parse(&load->arena, declared, &other));
-    if (own.type == STRICT_ANY && other.type)
-        IMPORT_WARN(&load->options, "column %s has no type, so it stores JSON text; ALTER TABLE "
-                    "can give it the type %.200s", EXCERPT(name, strlen(name)), declared);
     if (target->is_undecided) return sdb__load_decide_column(load, column);
     if (!strict_is_nested(type_or_shape(own)) || (load->copy && !load->is_inferred)) return SDB_OK;
     TRY(may_rebuild(load, table, number, &may_alter));
@@ -429,14 +431,11 @@ static sdb_status avoid_rounding(struct table_load *load, unsigned column)
     else if (!sdb__strict_find(declared, &from))
         return SDB_OK;
     if (!sdb__type_may_round(from, own)) return SDB_OK;
-    if (!load->is_inferred || strict_is_nested(own)) {
-        if (!load->copy)
-            IMPORT_WARN(&load->options, "column %s is %.200s in the file, and is rounded to %.200s",
-                        EXCERPT(name, strlen(name)), declared, target->type);
-        return SDB_OK;
-    }
+    if (load->copy && (!load->is_inferred || strict_is_nested(own))) return SDB_OK;
     status = find_unfit_value(load, column, target->type);
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    if (!load->is_inferred || strict_is_nested(own))
+        return fail_narrow_column(load, name, target->type, declared);
     if (own.type == STRICT_DECIMAL || from.type == STRICT_DECIMAL) declared = "DECIMAL";
     return sdb__load_alter(load, column, "", declared);
 }

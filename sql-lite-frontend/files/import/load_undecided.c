@@ -104,19 +104,18 @@ static void read_cells_as(struct reader_column *cells, sdb_reader_type type)
 }
 
 /* For a column that stays ANY. A DECIMAL would be text there. */
-static void read_like_stored_values(const struct table_load *load, struct reader_column *cells,
-                                    enum first_value first)
+static sdb_status read_like_stored_values(const struct table_load *load,
+                                          struct reader_column *cells, enum first_value first)
 {
-    if (!cells) return;
-    if (first == FIRST_IS_TEXT) {
-        read_cells_as(cells, SDB_READER_TEXT);
-    } else if (cells->format.type == SDB_READER_DECIMAL) {
-        read_cells_as(cells, first == NO_VALUE || cells->profile.number_traits & NUMBER_WIDE
-                                 ? SDB_READER_TEXT : SDB_READER_REAL);
-        IMPORT_WARN(&load->options, "column %s cannot become DECIMAL, so its numbers are read as "
-                    "%s; ALTER TABLE can give it a type", EXCERPT(cells->name, strlen(cells->name)),
-                    sdb_reader_type_name((sdb_reader_type)cells->format.type));
-    }
+    const sdb_import_options *o = &load->options;
+
+    if (!cells) return SDB_OK;
+    if (first == FIRST_IS_TEXT) read_cells_as(cells, SDB_READER_TEXT);
+    if (cells->format.type != SDB_READER_DECIMAL) return SDB_OK;
+    return IMPORT_FAIL(o, SDB_INVALID, "column %s cannot become DECIMAL, which would keep the "
+                       "digits of its numbers; give it a type with ALTER TABLE, or use %s or %s",
+                       EXCERPT(cells->name, strlen(cells->name)), OPTION(o, "types", "NAME:real"),
+                       OPTION(o, "types", "NAME:text"));
 }
 
 /* Returns SDB_END if a view, a stored value or the authorizer prevents the change. */
@@ -145,10 +144,7 @@ static sdb_status decide_any_column(struct table_load *load, unsigned column,
     if (cells ? !strict_is_number(type) && type.type != STRICT_TEXT : type.type != STRICT_DECIMAL)
         return SDB_OK;
     TRY(find_first_value(load, load->names[column], &first));
-    if (!has_note && first != NO_VALUE) {
-        read_like_stored_values(load, cells, first);
-        return SDB_OK;
-    }
+    if (!has_note && first != NO_VALUE) return read_like_stored_values(load, cells, first);
     if (type.type == STRICT_TEXT && first != NO_VALUE) {
         load->columns[column].code_test = CODE_IN_ANY;
         return SDB_OK;
@@ -163,9 +159,7 @@ static sdb_status decide_any_column(struct table_load *load, unsigned column,
     } else if (!has_note) {
         status = try_type(load, column, "ANY");
     }
-    if (status != SDB_END) return status;
-    read_like_stored_values(load, cells, first);
-    return SDB_OK;
+    return status == SDB_END ? read_like_stored_values(load, cells, first) : status;
 }
 
 sdb_status sdb__load_decide_column(struct table_load *load, unsigned column)

@@ -44,6 +44,7 @@ run "$sdb" :memory: "CREATE TABLE o(a TEXT); COPY (VALUES (NULL), (''), (NULL)) 
 is "$out" "NULL,'',NULL" "a single column keeps NULL"
 
 printf 'x,2\n3,4\n' >typo.csv
+printf 'lamp,NA\ndesk,31\n' >missing.csv
 while IFS='|' read -r statement message; do
     run "$sdb" t.sdb "$statement"
     like "$status:$err" "1:*$message*" "refused: $message"
@@ -51,6 +52,7 @@ done <<'END'
 COPY pair(b, a) FROM 'words.csv'|line 2: UNIQUE
 COPY pair FROM 'o.parquet'|has 5 columns, but COPY expects 2
 COPY t(id, price) FROM 'typo.csv'|line 1
+COPY t(note, id) FROM 'missing.csv'|line 1 names no column*HEADER
 COPY pair(a, a) FROM 'words.csv'|listed twice
 COPY missing FROM 'words.csv'|no such table
 COPY t(missing) TO 'one.csv'|no such column

@@ -87,8 +87,8 @@ for setting in sqlite:import standard:copy; do
     gives '1|2|2|21' "and in each test of equality" "PRAGMA dialect = $dialect" \
         "SELECT sum(v <> 'true'), sum('true' IS v), sum(v IS NOT 'true'),
                 sum(CASE v WHEN 'true' THEN 10 WHEN 'false' THEN 1 END) FROM t"
-    load infinite prices
-    gives 'ANY;5.5 Inf -Inf 9.5 10.25' "infinity does not become a decimal" "$type" "$values"
+    like "$(load infinite prices)" '*cannot become DECIMAL*' "$way: trailing zeros are not dropped"
+    gives 'ANY;5.5 Inf -Inf' "infinity does not become a decimal" "$type" "$values"
     load infinite mixed
     gives 'TEXT;5.5 Inf -Inf 10115 SW1A 1AA' "or a finite number in text" "$type" "$values"
     load truth words truth

@@ -73,8 +73,9 @@ second='{"type":"Feature","geometry":null,"properties":null}'
 crs='"crs":{"type":"name","properties":{"name":"EPSG:3857"}}'
 echo "{\"features\":[$first,$second],\"type\":\"FeatureCollection\"}" | tee g.json >g.geojson
 printf '%s\n' "$first" "$second" >g.geojsonl
+printf '\036%s\n' "$first" "$second" >g.geojsons
 "$sdb" import t.sdb g.json --table g >.out 2>&1
-for source in g "'g.geojson'" "'g.geojsonl'" "'*.geojson'"; do
+for source in g "'g.geojson'" "'g.geojsonl'" "'g.geojsons'" "'*.geojson'"; do
     gives "SELECT id, feature_id, property_geometry, ST_Y(geometry) FROM $source" "a|7|1|2.0 |||" \
         "a row for each feature of $source"
 done
@@ -92,7 +93,6 @@ refuses "SELECT * FROM 'g.geojson'" "expected a GeoJSON Feature" "nor is what is
 printf 'ts,tod,d,lap\n2024-06-01T12:00:00.50+02:00,7:30 PM,1.5,3:25\n' >zoned.csv
 gives "SELECT ts AT TIME ZONE 'Asia/Tokyo', tod, tod > '9:00', lap FROM 'zoned.csv'" \
     "2024-06-01 19:00:00.5|19:30:00|1|3:25" "instants and times are inferred"
-like "$(cat .err)" "*may be durations*" "with a notice for what may not be a time"
 gives "FROM read_csv('zoned.csv', types='d:decimal(4, 2),lap:time,ts:timestamp')" \
     "2024-06-01 10:00:00.50|19:30:00|1.50|03:25:00" "or are given"
 refuses "FROM read_csv('zoned.csv', types='d:decimal(4)')" "does not fit the DECIMAL(4, 0)" \

@@ -167,6 +167,7 @@ static void read_for_table(const char *path)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const sql_types[] = {"*:time", "*:timestamptz", "*:decimal(9,2)"};
+    static const char *const encodings[7] = {"CP932", "ISO-2022-JP", "CP1258"};
     sdb_import_options options;
     sdb_reader *reader = NULL;
     uint64_t once, again;
@@ -176,6 +177,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     read_for_table(scratch_file(data + 2, size - 2));
     options = options_of(data[0], data[1]);
     options.context = &blocks;
+    options.encoding_name = encodings[size % 7];
+    if (size % 5 == 0) options.escape = '\\';
+    if (size % 3 == 0) options.century = 1900;
     if (size % 2) { /* both bytes of options are full */
         options.flags |= SDB_IMPORT_TIME_TYPES;
         if (data[1] % 8 == 5) options.types = sql_types[size % 3];

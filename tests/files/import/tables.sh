@@ -6,15 +6,49 @@
 # ---- typed tables -------------------------------------------------------------------------------
 printf 'Umsatz\r\n\r\nTag;Ort;Betrag\r\n31.01.2024;K\366ln;1.234,50\r\n' >bank.csv
 run "$sdb" import t.sdb bank.csv --table bank
+like "$status:$err" "1:*line 4 is not valid UTF-8*--encoding NAME*" "an encoding is not guessed"
+run "$sdb" import t.sdb bank.csv --table bank --encoding Windows-1252
 like "$status:$out" "0:imported 1 row into new table bank: *" "a new database and table"
-like "$err" "*Windows-1252*title row*separator ';'*day first*decimal comma*" "guesses are reported"
-"$sdb" import t.sdb - --table bank --json <bank.csv >.out 2>.err
+like "$err" "*title row*separator ';'*Windows-1252*day first*decimal comma*" "the layout is shown"
+"$sdb" import t.sdb - --table bank --json --encoding cp1252 <bank.csv >.out 2>.err
 like "$(cat .out)" '{"table":"bank","rows":1,"skipped":0,"columns":3,"created":false,*}' "appending"
 run "$sdb" t.sdb "SELECT max(Tag), max(Ort), sum(Betrag) FROM bank" \
-    "SELECT bank.Ort FROM 'bank.csv'"
+    "SELECT Ort FROM read_csv('bank.csv', encoding='cp1252')"
 is "$out" "2024-01-31|Köln|2469.0
 Köln" "the values are typed, and SQL reads the file too"
-like "$err" "*date_order='dmy|mdy|ymd'*" "its notices name SQL arguments"
+is "$err" "" "without a warning"
+
+# ---- encodings ----------------------------------------------------------------------------------
+printf 'id,name\n1,Dvo\370\341k\n' >cs.csv
+printf "INSERT INTO t VALUES (1, 'Dvo\370\341k');\n" >cs.sql
+table='CREATE TABLE t(id, name)'
+while IFS='|' read -r before after option; do
+    run "$sdb" :memory: "$table" "$before$after" "SELECT name FROM t"
+    like "$status:$err" "1:*not valid UTF-8*encoding*windows-1250*" "refused: $before"
+    run "$sdb" :memory: "$table" "$before$option$after" "SELECT name FROM t"
+    like "$status:$out" "0:*Dvořák" "decoded: $before"
+done <<'END'
+import cs.csv --table t|| --encoding windows-1250
+.import --skip 1| cs.csv t| --encoding windows-1250
+.read| cs.sql| --encoding windows-1250
+COPY t FROM 'cs.csv' (HEADER|)|, ENCODING 'windows-1250'
+INSERT INTO t FROM read_csv('cs.csv'|)|, encoding='iso-8859-2'
+END
+run "$sdb" import t.sdb cs.csv --table cs --encoding czech
+like "$status:$err" '2:*unknown encoding "czech"*iconv -l*' "an unknown encoding"
+
+# ---- other formats ------------------------------------------------------------------------------
+echo 'air,room=hall celsius=19.5 1704067200000000000' | tee air.line >air.data
+"$sdb" import t.sdb air.line >.out 2>&1
+is "$("$sdb" t.sdb 'SELECT celsius FROM air')" 19.5 ".line is line protocol"
+run "$sdb" import t.sdb air.data
+like "$status:$err" "2:*influx*" "another extension needs the format"
+run "$sdb" import t.sdb air.data --table points
+like "$status:$err" "1:*--format influx*" "and is not read as CSV"
+
+printf 'n\n9007199254740993\n' >long.csv
+run "$sdb" :memory: "CREATE TABLE t(n REAL)" "import long.csv --table t"
+like "$status:$err" "1:*would round*--types 'n:real'*" "an import rounds only on request"
 
 printf 'd,n\n01/02/2024,1\n' >unclear.csv
 run "$sdb" import new.sdb unclear.csv --table t
@@ -106,7 +140,6 @@ run "$sdb" -dialect standard s.sdb "import posts.jsonl --table i" "$types('i')" 
 is "$(echo "$out" | tail -n +2)" "$inferred; ANY; JSON
 $inferred; ANY; JSON
 0" "an import of JSON and CREATE TABLE AS give lists and structs"
-like "$err" '*column "mix" is JSON*' "and a warning if no type fits a list"
 run "$sdb" s.sdb "SELECT len(tags), tags[1], \"by\".born + 1, \"by\" ->> 'name', tags LIKE '%b%',
     '>' || tags FROM 'posts.jsonl' LIMIT 1" "SELECT sum(len(n)) FROM 'posts.jsonl'" \
     "SELECT typeof(tags) FROM read_json('posts.jsonl', nested = false) LIMIT 1"
@@ -120,8 +153,9 @@ echo '{"o":{"b":2}}' >>late.jsonl
 run "$sdb" s.sdb "import late.jsonl --table late" "SELECT sum(o.a), sum(o.b) FROM late" \
     "import late.jsonl --table flat --no-nested" "$types('flat')"
 like "$out" '*10499|2*INTEGER; JSON' "a field after the sample is found; --no-nested keeps JSON"
-run "$sdb" s.sdb ".import later.csv dot" "$types('dot')" "SELECT id, day = '' FROM dot WHERE id = 3"
-like "$out:$err" 'TEXT; TEXT; TEXT?3|true:*columns of dot are TEXT*' ".import keeps text, and warns"
+run "$sdb" s.sdb ".import later.csv dot" "$types('dot')" "SELECT max(v) FROM dot"
+is "$out:$err" 'INTEGER; REAL; DATE
+10.5:' ".import infers the types of a new table"
 
 echo '{"n":[1],"day":["2024-01-31"],"o":{"k":1},"s":[1],"m":[1],"z":[1]}' >first.jsonl
 echo '{"n":["007"],"day":["soon"],"o":{"k":[2]},"s":{"a":1},"m":[2,"n/a"],"z":[]}' >other.jsonl

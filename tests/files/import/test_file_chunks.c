@@ -68,7 +68,7 @@ static void add_csv_row(unsigned rarity, const char *line_end)
     static const char *const unusual[] = {
         "1.5,x,2024-01-02", "n/a,x,2024-01-02", "1,x,2024-01-02 10:00", "", ",,", "1,x",
         "1,caf\xc3\xa9,", "1,\"Big\" Al,", "1,'=1+1,", "total,x,", "1,x,13/02/2024", "1,7,",
-        "1,caf\xe9 au lait,", "1,\"open,"};
+        "1,caf\xe9 au lait,", "1,\"open,", "NA,x,", "1,x,31.01.55", "1,\"a\\\"b\","};
 
     add(random_below(rarity) ? PICK(usual) : PICK(unusual));
     add(line_end);

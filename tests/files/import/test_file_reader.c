@@ -16,7 +16,7 @@ struct text {
     size_t size, capacity;
 };
 
-static struct text table, warnings, file, expected;
+static struct text table, notices, file, expected;
 
 static void add_bytes(struct text *t, const void *data, size_t size)
 {
@@ -47,9 +47,9 @@ static void clear(struct text *t)
     add_bytes(t, "", 0);
 }
 
-static void note_warning(void *context, sdb_import_notice kind, const char *text)
+static void note_notice(void *context, sdb_import_notice kind, const char *text)
 {
-    if (kind == SDB_NOTICE_WARNING) add(context, "%s\n", text);
+    add(context, "%s%s\n", kind == SDB_NOTICE_WARNING ? "warning: " : "", text);
 }
 
 static void add_value(const sdb_reader_value *v)
@@ -60,7 +60,7 @@ static void add_value(const sdb_reader_value *v)
     if (v->type >= SDB_TEXT) add_bytes(&table, v->as.text, v->size);
 }
 
-/* Reads a whole file into `table` and `warnings`. */
+/* Reads a whole file into `table` and `notices`. */
 static sdb_status read_file(const char *path, sdb_import_options options)
 {
     sdb_reader *reader = NULL;
@@ -68,10 +68,10 @@ static sdb_status read_file(const char *path, sdb_import_options options)
     sdb_status status;
 
     clear(&table);
-    clear(&warnings);
+    clear(&notices);
     options.size = sizeof options;
-    options.notice = note_warning;
-    options.context = &warnings;
+    options.notice = note_notice;
+    options.context = &notices;
     status = sdb_reader_open(path, &options, &reader);
     for (unsigned i = 0; status == SDB_OK && i < sdb_reader_columns(reader); i++)
         add(&table, "%s%s %s", i ? "," : "", sdb_reader_name(reader, i),
@@ -88,7 +88,7 @@ static sdb_status read_file(const char *path, sdb_import_options options)
 
 static sdb_status read_case(const struct reader_case *c, const sdb_allocator *allocator)
 {
-    sdb_import_options options = {.allocator = allocator};
+    sdb_import_options options = {.size = sizeof options, .allocator = allocator};
     char words[128], *rest = NULL;
 
     (void)snprintf(words, sizeof words, "%s", c->options);
@@ -103,10 +103,11 @@ START_TEST(each_file_gives_its_table_or_names_the_cause)
 
     for (const struct reader_case *c = reader_cases; c < reader_cases + reader_case_count; c++) {
         const sdb_status status = read_case(c, NULL);
-        const char *message = status == SDB_OK ? warnings.data : sdb_errmsg();
+        const char *message = status == SDB_OK ? notices.data : sdb_errmsg();
 
         if ((c->table ? status == SDB_OK && strcmp(table.data, c->table) == 0 : status < SDB_OK) &&
-            (c->message ? strstr(message, c->message) != NULL : !*message))
+            (!c->message || strstr(message, c->message)) &&
+            (!strstr(notices.data, "warning: ") || (c->message && *c->options)))
             continue;
         printf("file:\n%s\ngave: %s\n%s\n", c->text, table.data, message);
         wrong++;
@@ -213,7 +214,7 @@ static void transcode(bool is_wide)
 }
 
 /* A child writes the file in pieces of odd sizes. */
-static sdb_status read_through_pipe(void)
+static sdb_status read_through_pipe(sdb_import_options options)
 {
     int ends[2];
     char path[32];
@@ -231,7 +232,7 @@ static sdb_status read_through_pipe(void)
     }
     if (!child) _exit(0);
     (void)snprintf(path, sizeof path, "/dev/fd/%d", ends[0]);
-    status = read_file(path, (sdb_import_options){0});
+    status = read_file(path, options);
     (void)close(ends[0]);
     ck_assert_int_eq(waitpid(child, NULL, 0), child);
     return status;
@@ -241,12 +242,14 @@ START_TEST(every_dialect_of_a_table_reads_as_that_table)
 {
     state = suite_seed("test_file_reader", 1);
     for (unsigned round = 0; round < suite_counts(30, 100, 5000); round++) {
+        const sdb_import_options options = {
+            .flags = SDB_IMPORT_QUOTES, .encoding_name = round % 3 == 1 ? "windows-1252" : NULL};
         sdb_status status;
 
         generate(1 + random_below(round % 10 ? 8 : 2000));
         if (round % 3) transcode(round % 3 == 2);
-        status = round % 4 ? read_file(scratch_file(file.data, file.size), (sdb_import_options){0})
-                           : read_through_pipe();
+        status = round % 4 ? read_file(scratch_file(file.data, file.size), options)
+                           : read_through_pipe(options);
         ck_assert_msg(status == SDB_OK, "round %u: %s", round, sdb_errmsg());
         ck_assert_msg(strcmp(table.data, expected.data) == 0, "round %u: %.300s\n%.300s", round,
                       table.data, expected.data);
@@ -269,7 +272,8 @@ static void expect_limit(const char *start, const char *piece, unsigned count, s
 
 START_TEST(limits_are_named)
 {
-    const sdb_import_options endless = {.flags = SDB_IMPORT_TEXT, .max_row_bytes = 1 << 20};
+    const sdb_import_options endless = {
+        .flags = SDB_IMPORT_TEXT, .encoding = SDB_IMPORT_UTF8, .max_row_bytes = 1 << 20};
 
     expect_limit("a", ",b", SDB_IMPORT_COLUMNS_MAX, 0, "line 1: more than 4,096 columns");
     expect_limit("{\"a\":", "[", SDB_IMPORT_DEPTH_MAX, 0, "deeper than 512 levels");
@@ -277,6 +281,32 @@ START_TEST(limits_are_named)
     expect_limit("a,b\n1,\"", "x\n", 1000, 1000,
                  "line 2: the row is longer than the limit of 1000");
     ck_assert_int_eq(read_file("/dev/zero", endless), SDB_LIMIT);
+}
+END_TEST
+
+/* A byte of this text takes three in UTF-8, and the escapes come after the sample. */
+START_TEST(late_text_is_decoded_and_checked_like_the_first)
+{
+    sdb_import_options options = {.encoding_name = "windows-1252"};
+
+    clear(&file);
+    clear(&expected);
+    add(&file, "a\n");
+    add(&expected, "a TEXT");
+    for (unsigned i = 0; i < 30000; i++) {
+        add(&file, "\x80\x80\x80\x80\n");
+        add(&expected, ";€€€€");
+    }
+    add(&file, "\"x\\\"y\"\n");
+    add(&expected, ";x\"y");
+    ck_assert_int_eq(read_file(scratch_file(file.data, file.size), options), SDB_INVALID);
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "line 30002: a backslash precedes a quote"));
+    options.escape = '\\';
+    ck_assert_int_eq(read_file(scratch_file(file.data, file.size), options), SDB_OK);
+    ck_assert(strcmp(table.data, expected.data) == 0);
+    options.encoding_name = "none such";
+    ck_assert_int_eq(read_file(scratch_file(file.data, file.size), options), SDB_INVALID);
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "unknown encoding"));
 }
 END_TEST
 
@@ -307,6 +337,7 @@ int main(void)
     tcase_add_test(cases, each_file_gives_its_table_or_names_the_cause);
     tcase_add_test(cases, a_refused_allocation_is_an_error_and_leaks_nothing);
     tcase_add_test(cases, limits_are_named);
+    tcase_add_test(cases, late_text_is_decoded_and_checked_like_the_first);
     tcase_add_test(cases, lines_have_numbers_and_any_line_end);
     tcase_add_test(generated, every_dialect_of_a_table_reads_as_that_table);
     tcase_set_timeout(cases, 120);

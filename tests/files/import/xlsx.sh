@@ -29,9 +29,11 @@ gzip <report.xlsx | "$sdb" import t.sdb - --table piped --sheet lookup >.out 2>&
 run "$sdb" t.sdb '.import --sheet 1 report.xlsx shell' 'SELECT * FROM piped, shell'
 is "$out" "x|x" "a pipe, and .import"
 run "$sdb" :memory: "SELECT ab, c FROM 'formulas.xlsx'"
+like "$status:$err" "1:*row 3 has a formula without a saved result*" "a formula needs its result"
+run "$sdb" :memory: "SELECT ab, c FROM read_xlsx('formulas.xlsx', keep_going=true)"
 is "$out" "1.1|
 |9007199254740993" "formulas give their saved results"
-like "$err" "*1 cell with an error*row 2*no saved result*row 3*" "or a warning"
+like "$err" "*no saved result*row 3*" "keep_going reports the others"
 
 run "$sdb" :memory: "SELECT group_concat(ab) FROM 'iso.xlsx'" "FROM 'negative.xlsx', 'stray.xlsx'"
 is "$out" "2024-03-01 00:00:00,12:30:00,36:00:01.500,-24:02:00,P1M

@@ -78,7 +78,8 @@ static void expect_body(sdb_slice page, enum page_format format, const char *typ
 
 START_TEST(charsets_are_honoured)
 {
-    expect_body(BYTES("caf\xe9 noir\r\n"), PAGE_TEXT, NULL, "café noir");
+    expect_body(BYTES("caf\xe9 noir\r\n"), PAGE_TEXT, NULL, NULL);
+    expect_body(BYTES("caf\xe9 noir\r\n"), PAGE_TEXT, "text/plain; charset=cp1252", "café noir");
     expect_body(BYTES("\xff\xfez\0\xe9\0"), PAGE_TEXT, "text/plain; charset=koi8-r", "zé");
     expect_body(BYTES("\x80"), PAGE_TEXT, "text/plain;charset=\"ISO-8859-1\"", "€");
     expect_body(BYTES("\x92\x83"), PAGE_TEXT, "text/plain; charset=Shift_JIS", "茶");

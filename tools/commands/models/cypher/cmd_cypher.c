@@ -13,8 +13,8 @@
 #include "sql-lite-frontend/schema/file_access.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
+#include "tools/common/import_options.h"
 #include "tools/common/lifetime.h"
-#include "tools/common/source.h"
 #include "tools/commands/models/cypher/cypher_tool.h"
 #include "tools/common/tool_feature.h"
 
@@ -218,21 +218,13 @@ static int run_all(struct job *job, sdb_db *db)
     return done;
 }
 
-static int read_query(struct job *job, const struct word *query)
+static int read_query(struct job *job, const struct args *args, const struct word *query)
 {
-    struct source source;
-    bool good = true;
-
-    if (strcmp(query->text, "-") != 0) {
+    if (strcmp(query->text, "-") != 0)
         bytebuf_add(&job->text, query->text, query->size);
-    } else {
-        good = source_open(&source, "-", false);
-        while (good && source_read(&source, &job->text, 1 << 16) && !job->text.failed) continue;
-        if (!good || source.failed) good = !tool_fail(job->tool, "%s", source.problem);
-        source_close(&source);
-    }
-    if (good && job->text.failed) return tool_fail(job->tool, "the query is too large");
-    return good ? STATUS_DONE : STATUS_FAILED;
+    else if (import_read_text(job->tool, args, "-", &job->text))
+        return STATUS_FAILED;
+    return job->text.failed ? tool_fail(job->tool, "the query is too large") : STATUS_DONE;
 }
 
 static int check_options(struct tool *tool, const struct args *args)
@@ -270,7 +262,7 @@ int cmd_cypher(struct tool *tool, const struct args *args)
     job.options.graph = args_value(args, "graph");
     job.options.notation = is_table ? SDB_CYPHER_DISPLAY : SDB_CYPHER_JSON;
     if (!done) done = args_opening(tool, args);
-    if (!done) done = read_query(&job, &args->operand[1]);
+    if (!done) done = read_query(&job, args, &args->operand[1]);
     if (!done) done = run_trial(&job);
     if (!done)
         done = tool_open(tool, path,

@@ -10,7 +10,7 @@
 
 #define ACCEPT_CYPHER                                                                              \
     (ACCEPT(JSON) | ACCEPT(CSV) | ACCEPT(RAW) | ACCEPT(NO_HEADER) | ACCEPT(TIME_LIMIT) |           \
-     ACCEPT_OPENING)
+     ACCEPT(ENCODING) | ACCEPT_OPENING)
 
 extern const char cypher_details[];
 int cmd_cypher(struct tool *tool, const struct args *args);

@@ -4,14 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/formats/tabular/import_config.h"
 #include "tools/common/bytebuf.h"
 #include "tools/common/import_options.h"
 #include "tools/commands/models/series/series_transfer.h"
-
-static bool ends_with(const char *text, const char *end)
-{
-    return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
-}
 
 bool series_is_selected(const struct args *args)
 {
@@ -19,7 +15,7 @@ bool series_is_selected(const struct args *args)
 
     if (args_has(args, OPTION_FORMAT)) return strcmp(args_text(args, OPTION_FORMAT), "influx") == 0;
     return args_given(args, "precision") || args_given(args, "skip-strings") ||
-           ends_with(path, ".lp") || ends_with(path, ".lp.gz") || ends_with(path, ".lp.zst");
+           sdb__path_has_extension(path, ".lp") || sdb__path_has_extension(path, ".line");
 }
 
 int series_precision(const struct tool *tool, const struct args *args, int64_t *out_ns)

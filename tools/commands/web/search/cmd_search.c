@@ -15,6 +15,7 @@
 #include "engine/text/utf8.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
+#include "tools/common/import_options.h"
 #include "tools/common/progress.h"
 #include "tools/commands/web/search/search_tool.h"
 #include "tools/commands/server/remote.h"
@@ -78,20 +79,6 @@ static void add_escaped(struct bytebuf *out, const char *text)
     encode_percent(out, text, strlen(text), "=_");
 }
 
-static int read_documents(const struct tool *tool, const char *path, struct bytebuf *out)
-{
-    FILE *file = *path && strcmp(path, "-") != 0 ? fopen(path, "rb") : stdin;
-    char chunk[65536];
-    int error = file ? 0 : errno;
-
-    while (file && !error && !feof(file) && !out->failed) {
-        bytebuf_add(out, chunk, fread(chunk, 1, sizeof chunk, file));
-        if (ferror(file)) error = errno;
-    }
-    if (file && file != stdin) (void)fclose(file);
-    return error ? tool_fail(tool, "cannot read %s: %s", path, strerror(error)) : STATUS_DONE;
-}
-
 static int read_source(const struct tool *tool, const struct args *args, struct search_command *c)
 {
     const bool is_remote = tool_is_url(args->operand[0].text);
@@ -123,7 +110,8 @@ static int read_source(const struct tool *tool, const struct args *args, struct 
 static int read_input(const struct tool *tool, const struct args *args, struct search_command *c)
 {
     if (c->verb == CRAWL) return read_source(tool, args, c);
-    if (c->verb == ADD) return read_documents(tool, c->operand, &c->body);
+    if (c->verb == ADD)
+        return import_read_text(tool, args, *c->operand ? c->operand : "-", &c->body);
     if (c->verb == QUERY || c->verb == SUGGEST) bytebuf_add_text(&c->suffix, "q=");
     if (c->verb == CREATE) bytebuf_add_text(&c->body, c->operand);
     else add_escaped(&c->suffix, c->operand);
@@ -281,7 +269,7 @@ static const struct command search_subcommands[] = {
     {"search crawl", "DATABASE INDEX [URL|FOLDER|JSON]", "Index a web site or a folder",
      SEARCH_CRAWL_DETAILS, ACCEPT_SEARCH | ACCEPT(SET), 2, 3, cmd_search},
     {"search add", "DATABASE INDEX [SOURCE]", "Add or replace JSON documents",
-     SEARCH_ADD_DETAILS, ACCEPT_SEARCH, 2, 3, cmd_search},
+     SEARCH_ADD_DETAILS, ACCEPT_SEARCH | ACCEPT(ENCODING), 2, 3, cmd_search},
     {"search query", "DATABASE INDEX TEXT [NAME=VALUE...]", "Search an index",
      SEARCH_QUERY_DETAILS, ACCEPT_SEARCH | ACCEPT(LIMIT), 3, 64, cmd_search},
     {"search suggest", "DATABASE INDEX TEXT", "Complete the last word of a query",
