@@ -554,7 +554,6 @@ static bool starts_with_total(const struct text_cell *cell)
 static bool is_total(const struct csv_row *row)
 {
     const struct text_cell *cell = row->cells, *const end = cell + row->count;
-    bool has_amount = false;
 
     while (!cell->size && cell + 1 < end) cell++;
     if (!starts_with_total(cell)) return false;
@@ -563,9 +562,8 @@ static bool is_total(const struct csv_row *row)
 
         while (at < cell->size && !ascii_is_digit(cell->text[at])) at++;
         if (at == cell->size && at > 1) return false;
-        has_amount |= at < cell->size;
     }
-    return has_amount;
+    return true;
 }
 
 sdb_status sdb__csv_check_last_row(const sdb_reader *r)
@@ -578,7 +576,7 @@ sdb_status sdb__csv_check_last_row(const sdb_reader *r)
                            "%s if a spreadsheet has left such rows, or %s if they are rows of "
                            "NULLs", (unsigned long long)r->pass.null_line,
                            OPTION(o, "skip-empty-rows", NULL), OPTION(o, "keep-empty-rows", NULL));
-    if (r->pass.total_line && r->pass.rows > 1 && !o->skip_footer &&
+    if (r->pass.total_line && r->pass.rows > 1 && r->column_count > 1 && !o->skip_footer &&
         !(o->flags & SDB_IMPORT_NO_FOOTER))
         return IMPORT_FAIL(o, SDB_INVALID, "the last row, on line %llu, looks like a total; use %s "
                            "to leave it out, or %s to keep it",

@@ -22,9 +22,11 @@ for name in report mac inline alternate dots backslash unused; do
 done
 run "$sdb" :memory: "SELECT * FROM read_xlsx('report.xlsx', sheet='LOOKUP')" \
     "SELECT count(code) FROM read_xlsx('[mr]*.xlsx', sheet=1)" \
-    "SELECT group_concat(rowid) FROM 'report.xlsx'" \
-    "SELECT max(rowid) FROM read_xlsx('report.xlsx', skip=2)"
+    "SELECT group_concat(rowid) FROM read_xlsx('report.xlsx', skip_footer=0, all_varchar=1)" \
+    "SELECT max(rowid) FROM read_xlsx('report.xlsx', skip=2, skip_footer=0, all_varchar=1)"
 is "$(echo "$out" | tr '\n' ' ')" "x 2 4,5,7 7 " "sheets by name and number; patterns; row numbers"
+run "$sdb" :memory: "FROM 'report.xlsx'"
+like "$status:$err" "1:*line 7, looks like a total*skip_footer=1*" "a total needs an option"
 gzip <report.xlsx | "$sdb" import t.sdb - --table piped --sheet lookup >.out 2>&1
 run "$sdb" t.sdb '.import --sheet 1 report.xlsx shell' 'SELECT * FROM piped, shell'
 is "$out" "x|x" "a pipe, and .import"

@@ -39,8 +39,8 @@ run "$sdb" csv.sdb ".import --csv --skip 1 r.csv metric"
 like "$status:$err" "1:*r.csv:3:*with these tags*2 rows*" ".import names duplicates"
 run "$sdb" csv.sdb ".import --csv --skip 1 r.csv sums"
 is "$status:$err" "0:" "unless the table has a policy"
-printf 'time,v\n2024-01-01,1\nTotal,1\n' >total.csv
-run "$sdb" import t.sdb total.csv --table total --engine series
+printf 'time,v\n2024-01-01,1\nsoon,1\nlater,1\n' >words.csv
+run "$sdb" import t.sdb words.csv --table words --engine series
 like "$status:$err" "1:*no column has only times*NAME:timestamp*" "a missing time is explained"
 run "$sdb" csv.sdb ".import --csv --skip 1 r.csv brief"
 like "$status:$err" "1:*r.csv:2:*has expired*3 rows*" ".import names expired rows"
