@@ -306,7 +306,8 @@ struct phrase sdb__import_option(const sdb_import_options *options, const char *
 {
     const bool is_negated = strncmp(name, "no-", 3) == 0;
     /* Counts are not quoted, and some values have their quotes already. */
-    const char *quote = value && !strchr("0123456789'", *value) && strcmp(value, "N") ? "'" : "";
+    const char *quote =
+        value && !strchr("0123456789'", *value) && strcmp(value, "N") != 0 ? "'" : "";
     struct phrase p;
 
     if (!(options->flags & SDB_IMPORT_SQL_MESSAGES)) {
