@@ -53,10 +53,14 @@ enum { OS_HAS_THREADS = 1, OS_NESTED_STATEMENTS_MAX = 1000 };
 /* OS_USAGE_BLOCK_BYTES: the unit of I/O in getrusage, or 0 if it counts requests of any size. */
 #ifdef __APPLE__
 enum { OS_USAGE_BLOCK_BYTES = 0 };
+#define OS_ICONV_SONAME "libiconv.so.2" /* only where the C library lacks iconv */
+#define OS_ICONV_PREFIX ""               /* of its functions */
 #define OS_LIBRARY_SUFFIX ".dylib"
 #define OS_RUN_PATH "@rpath/" /* before a name that dlopen should find in the run path */
 #elif defined _WIN32
 enum { OS_USAGE_BLOCK_BYTES = 0 };
+#define OS_ICONV_SONAME "iconv.so"
+#define OS_ICONV_PREFIX "lib"
 #define OS_LIBRARY_SUFFIX ".dll"
 #define OS_RUN_PATH ""
 #else

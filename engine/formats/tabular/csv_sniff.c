@@ -30,7 +30,7 @@ struct shape {
     bool is_comment;        /* it starts with '#' and more text */
     bool is_prose;          /* a space follows its first separator */
     bool has_missing_mark;  /* such as NA */
-    bool has_stray_quote;
+    bool has_stray_quote, has_escapes;
     bool is_bad, follows_gap, is_one_number;
     bool is_labelled;       /* it starts with '#', or its first cell ends with ':' */
     bool starts_empty, starts_typed, ends_empty;
@@ -87,6 +87,7 @@ static void note_row(struct sample *s, const struct csv_row *row, struct shape *
 
     shape->count = row->count;
     shape->has_stray_quote = row->has_stray_quote;
+    shape->has_escapes = row->has_escapes;
     shape->is_prose = row->count > 1 && row->cells[1].size && *row->cells[1].text == ' ';
     shape->starts_empty = !cell_trimmed(row->cells[0]).size;
     shape->ends_empty = !cell_trimmed(*last).size;
@@ -289,6 +290,7 @@ static struct candidate try_dialect(struct sample *s, struct csv_dialect dialect
     c.score = fit.rows;
     for (const struct shape *row = header; row < s->rows + s->count; row++) {
         c.mixed += row->mixed;
+        c.guess.escapes_quotes |= row->has_escapes && !row->has_stray_quote;
         c.quote_faults += row->is_bad || row->has_stray_quote || !fits(row, header);
         c.score -= 2 * row->has_bare_quote;
         numbers += row->is_one_number;

@@ -20,6 +20,7 @@ struct csv_guess {
     bool may_name_years;  /* unless its numbers, which are all years, name the columns */
     bool has_extra_cell;  /* the rows after it end with one more separator than it does */
     bool has_unquoted_empty_cell;
+    bool escapes_quotes; /* some cell shows that the file's writer does */
 };
 
 /*

@@ -400,6 +400,7 @@ sdb_status sdb__csv_begin(sdb_reader *r)
     if (in->stream.is_sheet) TRY(skip_unwanted_sheet_rows(in));
     TRY(guess_layout(r, &guess));
     layout->dialect = guess.dialect;
+    if (guess.escapes_quotes) in->options.flags |= SDB_IMPORT_QUOTES;
     layout->data_offset = in->offset + in->at;
     layout->data_line = in->line;
     if (!guess.has_rows) return SDB_OK;

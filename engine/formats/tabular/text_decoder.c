@@ -14,19 +14,11 @@
 #include "engine/base/dynamic_library.h"
 #include "engine/base/lanes.h"
 #include "engine/base/status.h"
+#include "engine/platform/os.h"
 
 /* ---- iconv -------------------------------------------------------------------------------- */
 
-/* Where iconv is not in the C library, it is loaded at first use. */
-#if defined __APPLE__
-#define ICONV_SONAME "libiconv.so.2"
-#define ICONV_PREFIX ""
-#elif defined _WIN32
-#define ICONV_SONAME "iconv.so"
-#define ICONV_PREFIX "lib"
-#endif
-
-#ifdef ICONV_SONAME
+#ifdef OS_ICONV_SONAME /* iconv is not in the C library, so it is loaded at first use */
 
 static struct {
     void *(*start)(const char *to, const char *from);
@@ -38,11 +30,11 @@ static struct library_problem iconv_problem;
 static void load_iconv_once(void)
 {
     static const struct library_symbol symbols[] = {
-        {ICONV_PREFIX "iconv_open", (void *)&iconv_calls.start, false},
-        {ICONV_PREFIX "iconv", (void *)&iconv_calls.convert, false},
-        {ICONV_PREFIX "iconv_close", (void *)&iconv_calls.finish, false}};
+        {OS_ICONV_PREFIX "iconv_open", (void *)&iconv_calls.start, false},
+        {OS_ICONV_PREFIX "iconv", (void *)&iconv_calls.convert, false},
+        {OS_ICONV_PREFIX "iconv_close", (void *)&iconv_calls.finish, false}};
 
-    sdb__library_load(ICONV_SONAME, symbols, sizeof symbols / sizeof *symbols, &iconv_problem);
+    sdb__library_load(OS_ICONV_SONAME, symbols, sizeof symbols / sizeof *symbols, &iconv_problem);
 }
 
 static sdb_status load_iconv(void)

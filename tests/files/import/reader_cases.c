@@ -108,6 +108,7 @@ const struct reader_case reader_cases[] = {
     {FILE_OF("\"id\" no,b\n1,2\n"), "", NULL, "the header has text after"},
     {FILE_OF("a\tb\n1\t\"x\n2\ty\"\n"), "", NULL, "look like rows; use --quote none"},
     {FILE_OF("a\tb\n1\t\"x\n2\ty\"\n"), "quote=\"", "a INTEGER,b TEXT;1|x\n2\ty", NULL},
+    {FILE_OF("a\tb\n0\t\"\"\"\"\n1\t\"x\n2\ty\"\n"), "", "a INTEGER,b TEXT;0|\";1|x\n2\ty", NULL},
     {FILE_OF("a\tb\n1\t\"x\ny\"\n"), "", "a INTEGER,b TEXT;1|x\ny", NULL},
     {FILE_OF("a,b,c\n1,2,\"x\n3,4,y\"\n"), "", "a INTEGER,b INTEGER,c TEXT;1|2|x\n3,4,y", NULL},
     {FILE_OF("a,b\n1,\"{\\\"k\\\":1,\\\"p\\\":\\\"\\\\\\\\\\\"}\"\n"), "",
