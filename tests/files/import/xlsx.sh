@@ -22,16 +22,20 @@ for name in report mac inline alternate dots backslash unused; do
 done
 run "$sdb" :memory: "SELECT * FROM read_xlsx('report.xlsx', sheet='LOOKUP')" \
     "SELECT count(code) FROM read_xlsx('[mr]*.xlsx', sheet=1)" \
-    "SELECT group_concat(rowid) FROM 'report.xlsx'" \
-    "SELECT max(rowid) FROM read_xlsx('report.xlsx', skip=2)"
+    "SELECT group_concat(rowid) FROM read_xlsx('report.xlsx', skip_footer=0, all_varchar=1)" \
+    "SELECT max(rowid) FROM read_xlsx('report.xlsx', skip=2, skip_footer=0, all_varchar=1)"
 is "$(echo "$out" | tr '\n' ' ')" "x 2 4,5,7 7 " "sheets by name and number; patterns; row numbers"
+run "$sdb" :memory: "FROM 'report.xlsx'"
+like "$status:$err" "1:*line 7, looks like a total*skip_footer=1*" "a total needs an option"
 gzip <report.xlsx | "$sdb" import t.sdb - --table piped --sheet lookup >.out 2>&1
 run "$sdb" t.sdb '.import --sheet 1 report.xlsx shell' 'SELECT * FROM piped, shell'
 is "$out" "x|x" "a pipe, and .import"
 run "$sdb" :memory: "SELECT ab, c FROM 'formulas.xlsx'"
+like "$status:$err" "1:*row 3 has a formula without a saved result*" "a formula needs its result"
+run "$sdb" :memory: "SELECT ab, c FROM read_xlsx('formulas.xlsx', keep_going=true)"
 is "$out" "1.1|
 |9007199254740993" "formulas give their saved results"
-like "$err" "*1 cell with an error*row 2*no saved result*row 3*" "or a warning"
+like "$err" "*no saved result*row 3*" "keep_going reports the others"
 
 run "$sdb" :memory: "SELECT group_concat(ab) FROM 'iso.xlsx'" "FROM 'negative.xlsx', 'stray.xlsx'"
 is "$out" "2024-03-01 00:00:00,12:30:00,36:00:01.500,-24:02:00,P1M
