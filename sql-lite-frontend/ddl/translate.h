@@ -13,6 +13,7 @@
 #define SDB_SQL_DDL_TRANSLATE_H
 
 #include "sql-lite-frontend/ddl/standardize_job.h"
+#include "sql-lite-frontend/types/type_distance.h"
 
 /* An expression's *kind* is a set of these. NULL has the empty set. */
 enum {
@@ -56,6 +57,7 @@ struct translator {
     unsigned depth;   /* of expressions within those lookups */
     unsigned steps;   /* of the outermost lookup */
     unsigned visits;  /* to expressions, in all */
+    unsigned distances; /* visits to calls of distance functions */
 };
 
 static inline bool token_becomes_string(const struct edited_token *token)

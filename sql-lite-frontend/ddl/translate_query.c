@@ -112,13 +112,28 @@ static struct edited_token *end_of_term(const struct translator *t, struct edite
                            ", ; LIMIT OFFSET FETCH ROWS RANGE GROUPS RETURNING");
 }
 
+/* Visits the result that a term such as ORDER BY 2 stands for. */
+static void look_up_position(struct translator *t, const struct name_scope *scope,
+                             const struct expr *term)
+{
+    const struct item *result = scope ? scope->aliases : NULL;
+
+    if (term->kind != EXPR_VALUE || term->value.type != VALUE_INT) return;
+    for (int64_t i = 1; result && i < term->value.i; i++) result = result->next;
+    t->lookups++;
+    if (result) (void)sdb__translate_exact(t, scope, result->expr);
+    t->lookups--;
+}
+
 void sdb__translate_order(struct translator *t, const struct name_scope *scope,
                           const struct items *terms)
 {
     for (const struct item *i = t->lookups ? NULL : terms->first; i; i = i->next) {
-        const unsigned kind = sdb__translate_exact(t, scope, i->expr);
+        const unsigned distances = t->distances, kind = sdb__translate_exact(t, scope, i->expr);
         struct edited_token *last;
 
+        look_up_position(t, scope, i->expr);
+        if (t->distances != distances) continue; /* it has NULLs last in both dialects */
         if (kind & (KIND_JSON | KIND_OTHER))
             sdb__translate_retyped(t, i->expr, SEVERITY_NOTE, "values sort by their new type");
         if (t->subject->is_standard || i->descending || i->nulls_first || i->nulls_last) continue;

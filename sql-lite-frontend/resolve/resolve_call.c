@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/func/analytics/standard_functions.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/resolve/schema_trust.h"
+#include "sql-lite-frontend/types/type_distance.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 
 static void resolve_window(struct resolver *r, struct expr *x, struct select *core)
@@ -36,6 +37,7 @@ static void resolve_window(struct resolver *r, struct expr *x, struct select *co
     core->may_window = false;
     sdb__resolve_items(r, &x->window->partition, core);
     sdb__resolve_items(r, &x->window->order, core);
+    if (r->p->status == SDB_OK) sdb__type_distance_order(x->window->order.first, core);
     sdb__resolve_over(r, x->window->from.offset, core);
     sdb__resolve_over(r, x->window->to.offset, core);
     core->may_window = true;
@@ -158,7 +160,10 @@ static void fail_misused_aggregate(struct resolver *r, struct expr *x, const str
 void sdb__resolve_aggregate(struct resolver *r, struct expr *x, struct select *core)
 {
     struct select *owner = core;
+    struct item *keys = x->list.first;
 
+    for (unsigned i = 0; i < expr_arg_count(x); i++) keys = keys->next;
+    sdb__type_distance_order(keys, core);
     for (; owner; owner = owner->outer) {
         struct looking l = {owner, false, false};
 

@@ -71,6 +71,8 @@ static void resolve(struct resolver *r, struct source *source, struct with *with
         with->facts[i].inner_origin = with->select->columns[i].inner_origin;
         with->facts[i].keeps_fraction = with->select->columns[i].keeps_fraction;
         with->facts[i].is_mixed_member = with->select->columns[i].is_mixed_member;
+        with->facts[i].is_distance = with->select->columns[i].is_distance;
+        with->facts[i].vector_format = with->select->columns[i].vector_format;
     }
     sdb__collation_check_result(r, with->select);
     if (r->p->status == SDB_OK) sdb__affinity_of_cte(with);

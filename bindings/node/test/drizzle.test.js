@@ -133,6 +133,7 @@ test('distances, and the rows without a vector', async t => {
   const third = db.select({ column }).from(notes).where(eq(notes.id, 3));
   deepEqual(await ids(db.select().from(notes).orderBy(nearestFirst(l2Distance(column, third)))),
     [3, 1, 2]);
+  deepEqual(await ids(db.select().from(notes).orderBy(l2Distance(column, third))), [3, 1, 2]);
   const insert = async topicVector => db.insert(notes).values({ topicVector });
   await rejects(insert([1, 2]), /must have 3 dimensions, got 2/);
   for (const bad of [NaN, 1e300, '1', undefined]) await rejects(insert([1, 2, bad]), /element 2/);

@@ -6,21 +6,16 @@ from collections.abc import Callable
 from typing import Any
 
 from sqlalchemy import literal_column, type_coerce, types
-from sqlalchemy.sql import elements, functions, operators
+from sqlalchemy.sql import functions
 
 from . import _vector_columns as columns
-
-
-class Distance(functions.Function):
-    """A call of a distance function. ORDER BY puts its NULLs last."""
-
-    inherit_cache = True
 
 
 class _Distances(types.UserDefinedType.Comparator):
     def _distance(self, function: str, other: Any, kind: Any, effort: float | None) -> Any:
         extra = [] if effort is None else [literal_column(columns.effort_literal(effort))]
-        return Distance(function, self.expr, type_coerce(other, kind), *extra, type_=types.Float())
+        arguments = self.expr, type_coerce(other, kind), *extra
+        return functions.Function(function, *arguments, type_=types.Float())
 
     def l2_distance(self, other: Any, *, effort: float | None = None) -> Any:
         return self._distance("l2_distance", other, VECTOR(), effort)
@@ -144,14 +139,3 @@ def reflect(declared: columns.ColumnType) -> VectorType:
     if kind := {"VECTOR": VECTOR, "HALFVEC": HALFVEC, "BIT": BIT}.get(declared.name):
         return kind(declared.dimensions)
     return RawVector(f"{declared.name}({declared.dimensions})")
-
-
-def is_nearest_first(term: Any, select: Any) -> bool:
-    """Return whether a term of ORDER BY is an ascending distance without NULLS FIRST or LAST."""
-    while isinstance(term, (elements.Label, elements._label_reference)) or (
-        isinstance(term, elements.UnaryExpression) and term.modifier is operators.asc_op
-    ):
-        term = term.element
-    if isinstance(term, elements._textual_label_reference):
-        term = select.selected_columns.get(term.element)
-    return any(isinstance(source, Distance) for source in getattr(term, "proxy_set", ()))

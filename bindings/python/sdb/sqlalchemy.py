@@ -12,7 +12,7 @@ from typing import Any
 
 from sqlalchemy import Index, Table, engine, pool, types
 from sqlalchemy.dialects import registry
-from sqlalchemy.dialects.sqlite.base import DATETIME, TIME, SQLiteCompiler, SQLiteDDLCompiler
+from sqlalchemy.dialects.sqlite.base import DATETIME, TIME, SQLiteDDLCompiler
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 
 import sdb
@@ -154,19 +154,6 @@ class _DialectName:
         return "sqlite"
 
 
-class _Compiler(SQLiteCompiler):
-    def order_by_clause(self, select: Any, **keywords: Any) -> str:
-        """SQLite sorts NULL first, which would make the rows without a vector the nearest."""
-        terms = select._order_by_clauses
-        is_distance = [_sqlalchemy_vectors.is_nearest_first(term, select) for term in terms]
-        if not any(is_distance):
-            return str(super().order_by_clause(select, **keywords))
-        return " ORDER BY " + ", ".join(
-            self.process(term, **keywords) + (" NULLS LAST" if last else "")
-            for term, last in zip(terms, is_distance)
-        )
-
-
 class _DDLCompiler(SQLiteDDLCompiler):
     def post_create_table(self, table: Any) -> str:
         standard: str = super().post_create_table(table)
@@ -212,7 +199,6 @@ class Dialect(SQLiteDialect_pysqlite):
         "TIMESTAMPTZ": TIMESTAMPTZ, "TIMESTAMP WITH TIME ZONE": TIMESTAMPTZ, "BYTEA": types.BLOB,
         "SERIAL": types.INTEGER, "BIGSERIAL": types.INTEGER, "SMALLSERIAL": types.INTEGER,
     }
-    statement_compiler = _Compiler
     ddl_compiler = _DDLCompiler
     # The arguments that begin with sdb_. Those with sqlite_ stay with SQLite's dialect.
     construct_arguments = [

@@ -56,7 +56,6 @@ void sdb__geo_bind_nearness(struct parse *p, struct expr *x)
     if (is_geography(x->list.first) || is_geography(x->list.last))
         append_constant(p, x, value_int(0));
     call_instead(x, builtin("st_distance", x->list.count));
-    x->name = "<->"; /* ORDER BY tells the two apart */
 }
 
 void sdb__geo_bind_globe(struct parse *p, struct expr *x)

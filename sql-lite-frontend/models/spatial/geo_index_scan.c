@@ -54,7 +54,6 @@ static const struct form forms[] = {
     {"st_equals", USE_EQUALS, 1, false, GEO_PLANAR},
     {"st_dwithin", USE_RADIUS, 2, true, GEO_PLANAR},
     {"st_distance", USE_NEAREST, 1, true, GEO_PLANAR},
-    {"<->", USE_NEAREST, 1, true, GEO_PLANAR},
     {"st_distancesphere", USE_NEAREST, 1, false, GEO_SPHERE},
     {"st_distancespheroid", USE_NEAREST, 1, false, GEO_SPHEROID}};
 

@@ -360,7 +360,8 @@ START_TEST(null_distances_sort_as_without_the_index)
        "UPDATE m SET v = NULL WHERE rowid = 3");
     ck_assert(
         USES_INDEX("SELECT rowid FROM m WHERE v NOT NULL ORDER BY l2_distance(v, ?) LIMIT 3"));
-    GIVES("SELECT rowid FROM m ORDER BY l2_distance(v, '[0]') LIMIT 3", "3;9;1");
+    GIVES("SELECT rowid FROM m ORDER BY l2_distance(v, '[0]') NULLS FIRST LIMIT 3", "3;9;1");
+    GIVES("SELECT rowid FROM m ORDER BY l2_distance(v, '[0]') LIMIT 3", "1;2;4");
     GIVES("SELECT rowid FROM m ORDER BY l2_distance(v, '[0]') NULLS LAST LIMIT 3", "1;2;4");
     GIVES("SELECT rowid FROM m WHERE v NOT NULL ORDER BY l2_distance(v, '[0]') LIMIT 3", "1;2;4");
     GIVES("SELECT rowid FROM m INDEXED BY i ORDER BY l2_distance(v, '[0]') NULLS LAST "

@@ -13,7 +13,7 @@ from typing import Any
 from django.core.exceptions import ImproperlyConfigured
 from django.db import NotSupportedError
 from django.db.backends.sqlite3 import (
-    _functions, base, client, creation, features, introspection, operations,
+    _functions, base, client, creation, features, introspection,
 )
 from django.utils.asyncio import async_unsafe
 
@@ -22,7 +22,6 @@ import sdb
 from .._ddl import is_other_model
 from .._program import PROGRAM
 from .._restored_indexes import MAY_CONFLICT, making_way
-from .functions import NearestFirstCompiler
 from .schema import DatabaseSchemaEditor
 
 for _type in "BOOL", "DATE", "TIME", "DATETIME", "TIMESTAMP":
@@ -77,11 +76,6 @@ class DatabaseFeatures(features.DatabaseFeatures):
     supports_aggregate_order_by_clause = True
 
 
-class DatabaseOperations(operations.DatabaseOperations):
-    def compiler(self, name: str) -> Any:
-        return NearestFirstCompiler if name == "SQLCompiler" else super().compiler(name)
-
-
 class DatabaseIntrospection(introspection.DatabaseIntrospection):
     def get_table_list(self, cursor: Any) -> list[Any]:
         """Omit collections and graphs."""
@@ -126,7 +120,6 @@ class DatabaseWrapper(base.DatabaseWrapper):
     creation_class = DatabaseCreation
     features_class = DatabaseFeatures
     introspection_class = DatabaseIntrospection
-    ops_class = DatabaseOperations
     SchemaEditorClass = DatabaseSchemaEditor
 
     @async_unsafe

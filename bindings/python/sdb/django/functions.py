@@ -2,12 +2,10 @@
 # mypy: allow-subclassing-any
 """Query expressions: vector distances, and full-text matching and ranking."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from django.db import models
-from django.db.models.expressions import Ref
-from django.db.models.sql.compiler import SQLCompiler
 
 from .._search_index import choose_fulltext
 from .._text_query import text_query
@@ -54,22 +52,6 @@ class HammingDistance(_Distance):
 class JaccardDistance(_Distance):
     function = "jaccard_distance"
     operand = BitField
-
-
-class NearestFirstCompiler(SQLCompiler):
-    """SQLite sorts NULL first, which would make the rows without a vector the nearest."""
-
-    def _order_by_pairs(self) -> Iterator[tuple[Any, bool]]:
-        for term, is_reference in super()._order_by_pairs():
-            source = term.expression
-            if isinstance(source, Ref):
-                source = source.source
-            elif isinstance(source, models.F):
-                source = self.query.annotations.get(source.name)
-            if isinstance(source, _Distance) and not (term.descending or term.nulls_first):
-                term = term.copy()
-                term.nulls_last = True
-            yield term, is_reference
 
 
 class _IndexColumn(models.Func):
