@@ -15,7 +15,7 @@ enum stmt_meaning sdb__stmt_meaning(const sdb_stmt *stmt)
 {
     const struct statement *s = stmt->parse.statement;
 
-    if (s->explain) return MEANS_EXPLAIN;
+    if (s->explain || s->analyze) return MEANS_EXPLAIN;
     if (s->kind == STATEMENT_VACUUM) return MEANS_VACUUM;
     if (s->kind == STATEMENT_COMMIT || s->kind == STATEMENT_RELEASE) return MEANS_COMMIT;
     if (s->kind == STATEMENT_PRAGMA && s->expr && !is_on(s->expr) &&
