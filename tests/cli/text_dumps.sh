@@ -51,12 +51,18 @@ like "$?:$(cat stderr)" "2:*cannot infer the format*" "another pipe still needs 
 run "$sdb" import lines.sdb k data.txt --format lines
 is "$err:$("$sdb" kv get lines.sdb k VERSION=3)" :1 "--format lines stores the lines"
 sed 's/$/ /' plain >padded.txt
-run "$sdb" import lines.sdb k padded.txt
-like "$err" "*looks like the output of mdb_dump*" "an altered header gets a warning"
+refused 'looks like the output of mdb_dump' k padded.txt
 echo 'a ==> 1' >arrow.txt
-imports '61203d3d3e2031=31' "text that resembles ldb's stays lines" arrow.txt
-like "$err" "*looks like the output of ldb; use --format ldb*" "with a warning"
-is "$(echo "$err" | wc -l)" 1 "which is given once"
+refused 'looks like the output of ldb; use --format ldb' k arrow.txt
+imports '61203d3d3e2031=31' "text that resembles ldb's can be lines" arrow.txt --format lines
+printf 'a\rb\r' >cr.txt
+refused 'contains a CR; use --line-end cr' k cr.txt
+imports '61=31 62=32' "CR can end lines" cr.txt --line-end cr
+record=0000000000000100$(printf '%016d01%030d02%014d02%014d' 0 0 0 0)
+for name in 7573657273 757365727300; do # as LMDB 0.9 and 1.0 have it
+    section bytevalue '' $name "$record" >unnamed
+    refused 'only points to a named database' k unnamed
+done
 
 # ---- mdb ----------------------------------------------------------------------------------------
 { section bytevalue database=one 61 31; section print database=two b 2; } >both
@@ -184,7 +190,9 @@ unexportable_duplicates 'empty value together' dupsort '' 61
 unexportable_duplicates 'equal size' dupsort,dupfixed 61 6162
 unexportable_duplicates '4 or 8 bytes' dupsort,integerdup 61 62
 run "$sdb" export e.sdb k - --format mdb
-like "$status:$err" "0:*add --mdb-flags k=dupsort" "a forgotten dupsort gets a warning"
+like "$status:$err" "1:*add --mdb-flags k=dupsort*k=none*" "a forgotten dupsort is refused"
+run "$sdb" export e.sdb k - --format mdb --mdb-flags k=none
+is "$status:$err:$(echo "$out" | grep -c dupsort)" 0::0 "but tuples can stay keys"
 
 "$sdb" all.sdb 'CREATE TABLE t(a)'
 "$sdb" kv put --ttl 1d all.sdb one b 2

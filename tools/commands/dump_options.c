@@ -115,6 +115,15 @@ unsigned dump_options_mdb_flags(const struct args *args, const char *keyspace)
     return flags;
 }
 
+bool dump_options_has_mdb_flags(const struct args *args, const char *keyspace)
+{
+    const char *text;
+
+    for (size_t i = 0; (text = args_nth(args, "mdb-flags", i)); i++)
+        if (flags_apply_to(text, keyspace)) return true;
+    return false;
+}
+
 static int check_mdb_flags(const struct tool *tool, sdb_db *db, const char *keyspace,
                            const char *text)
 {
@@ -123,9 +132,9 @@ static int check_mdb_flags(const struct tool *tool, sdb_db *db, const char *keys
     char *name;
     int done;
 
-    if (!parse_mdb_flags(text))
+    if (!parse_mdb_flags(text) && strcmp(equals ? equals + 1 : text, "none") != 0)
         return tool_misuse(tool, "--mdb-flags takes dupsort, dupfixed, integerkey, integerdup, "
-                           "reversekey and reversedup, got '%s'", text);
+                           "reversekey and reversedup, or none, got '%s'", text);
     if (!equals) return STATUS_DONE;
     if (keyspace && !flags_apply_to(text, keyspace))
         return tool_misuse(tool, "--mdb-flags '%s' names a keyspace that is not exported", text);

@@ -28,6 +28,8 @@ int dump_options_for_import(const struct tool *tool, const struct args *args, co
 int dump_options_for_export(const struct tool *tool, const struct args *args, sdb_db *db,
                             const char *keyspace, enum rows_format format,
                             struct text_dump_writer *out_writer);
+/* Whether --mdb-flags says anything of a keyspace, if only "none". */
+bool dump_options_has_mdb_flags(const struct args *args, const char *keyspace);
 /* The flags that --mdb-flags gives to a keyspace. */
 unsigned dump_options_mdb_flags(const struct args *args, const char *keyspace);
 

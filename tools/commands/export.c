@@ -137,9 +137,11 @@ static int add_text_entry(struct export *job, sdb_slice key, sdb_slice value)
 {
     const char *name = sdb_keyspace_name(job->keyspace), *problem;
 
-    if (!job->text_out && !job->text.entries && text_dump_lacks_dupsort(&job->text, key, value))
-        tool_note("sdb: warning: %s starts with a tuple of a key and a value; to export it as "
-                  "duplicates, add --mdb-flags %s=dupsort", name, name);
+    if (!job->text.entries && !dump_options_has_mdb_flags(job->args, name) &&
+        text_dump_lacks_dupsort(&job->text, key, value))
+        return tool_fail(job->tool, "%s starts with a tuple of a key and a value; add --mdb-flags "
+                         "%s=dupsort to export duplicates, or --mdb-flags %s=none to keep the "
+                         "tuples as keys", name, name, name);
     problem = text_dump_add(&job->text, job->text_out, key, value);
     if (!problem) return STATUS_DONE;
     (void)fail_entry(job, key, problem);

@@ -138,11 +138,11 @@ static enum rows_answer lines_next(struct rows *rows, struct row *out_row)
     enum rows_answer answer = rows__line(rows, &number);
 
     if (answer != ROWS_ROW) return answer;
-    if (number == 1 && rows->config.options.notice &&
-        memchr(rows->line.data, '\r', rows->line.size))
-        tool_note("sdb: %s: line 1 contains a CR; if that ends lines, use --line-end any",
-                  rows->config.options.name);
-    if (number == 1 && rows->config.is_guessed) rows__warn_of_dump(rows);
+    if (number == 1 && !rows->has_line_end && memchr(rows->line.data, '\r', rows->line.size))
+        return rows__fatal(rows, "the line contains a CR; use --line-end cr if that ends lines, "
+                           "or --line-end lf if it is data");
+    if (number == 1 && rows->config.is_guessed && rows__refuse_dump(rows) != ROWS_ROW)
+        return ROWS_FATAL;
     bytebuf_clear(&rows->value);
     bytebuf_add_format(&rows->value, "%llu", (unsigned long long)number);
     if (rows->value.failed) return rows__fatal(rows, "out of memory");
@@ -326,6 +326,7 @@ static sdb_status open_text(struct rows *rows, const char *path, bool rewindable
     if (format != FORMAT_JSON) options->flags |= SDB_IMPORT_ANY_BYTES;
     if (!options->max_row_bytes) options->max_row_bytes = SDB_IMPORT_ROW_BYTES_MAX;
     if (format == FORMAT_LINES || format == FORMAT_JSONL || rows_format_is_text_dump(format)) {
+        rows->has_line_end = options->line_end != 0;
         if (!options->line_end && format != FORMAT_JSONL) options->line_end = '\n';
         return sdb_input_open(path, options, &rows->input);
     }

@@ -107,6 +107,7 @@ struct rows {
     bool has_failed;                   /* opening has found the source unreadable */
     bool begun;
     bool is_rewound;
+    bool has_line_end; /* the user has named one */
     char where[64];   /* "line 12", "record 3 at byte 400": of the row answered last */
     char reason[512]; /* why it is bad or fatal */
 };

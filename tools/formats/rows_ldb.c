@@ -205,7 +205,7 @@ enum rows_answer rows__hex_next(struct rows *rows, struct row *out_row)
 
 /* ---- files that only resemble a dump ------------------------------------------------------ */
 
-void rows__warn_of_dump(const struct rows *rows)
+enum rows_answer rows__refuse_dump(struct rows *rows)
 {
     const char *program = NULL, *format = NULL;
     struct row row;
@@ -221,8 +221,7 @@ void rows__warn_of_dump(const struct rows *rows)
         program = "sdb kv scan --hex";
         format = "hex";
     }
-    if (program)
-        rows__warn(rows, "warning: each line is imported as a key, but this looks like the output "
-                   "of %s; use --format %s for that, or --format lines to confirm", program,
-                   format);
+    if (!program) return ROWS_ROW;
+    return rows__fatal(rows, "this looks like the output of %s; use --format %s for that, or "
+                       "--format lines to import each line as a key", program, format);
 }

@@ -191,16 +191,18 @@ static enum rows_answer decode_item(struct rows *rows, struct bytebuf *out, bool
 /*
  * The unnamed database lists each named one, with its struct MDB_db as the value. A dump without -a
  * or -s has these records instead of the data. This tests the layout of a 64-bit machine.
+ * LMDB 1.0 ends the name with a NUL, and 0.9 does not.
  */
 static bool is_database_record(sdb_slice key, sdb_slice value)
 {
     enum { RECORD_BYTES = 48, FLAG_BITS = 0x7e, DEPTH_MAX = 32, PAGE_BITS = 40 };
     const uint8_t *record = value.data;
+    const bool is_name = !key.size || !memchr(key.data, '\0', key.size - 1);
     uint64_t branches, leaves, entries, root;
     unsigned depth;
 
-    if (value.size != RECORD_BYTES || memchr(key.data, '\0', key.size) ||
-        get_u32(record) > UINT16_MAX || get_u16(record + 4) & ~FLAG_BITS)
+    if (value.size != RECORD_BYTES || !is_name || get_u32(record) > UINT16_MAX ||
+        get_u16(record + 4) & ~FLAG_BITS)
         return false;
     depth = get_u16(record + 6);
     branches = get_u64(record + 8);

@@ -11,8 +11,8 @@ enum rows_answer rows__mdb_next(struct rows *rows, struct row *out_row);
 enum rows_answer rows__ldb_next(struct rows *rows, struct row *out_row);
 enum rows_answer rows__hex_next(struct rows *rows, struct row *out_row);
 
-/* Warns if rows->line, the first line of a file of keys, looks like that of a dump. */
-void rows__warn_of_dump(const struct rows *rows);
+/* ROWS_FATAL if rows->line, the first line of a file of keys, looks like that of a dump. */
+enum rows_answer rows__refuse_dump(struct rows *rows);
 
 /* Reads the next line into rows->line, and returns ROWS_ROW if there is one. */
 enum rows_answer rows__line(struct rows *rows, uint64_t *out_number);
