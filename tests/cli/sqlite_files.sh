@@ -80,7 +80,7 @@ is "$("$sdb" v.sdb .tables | xargs)" "t words_content" "with its index, but not 
 "$sdb" typed.sdb "CREATE TABLE t(j TEXT, day DATE, ok BOOLEAN) STRICT;
     INSERT INTO t VALUES ('[1]', '2024-01-31', true); CREATE INDEX i ON t(jsonb_extract(j, '\$'))"
 run "$sdb" export typed.sdb typed.db --sqlite
-like "$status:$err" '0:*not keep the type of "day", "ok"*' "an export names the types that are lost"
+is "$status:$(sqlite3 typed.db 'SELECT ok FROM t')" 0:1 "an export has the values of sdb's types"
 is "$(sqlite3 typed.db 'SELECT day FROM t')" 2024-01-31 "an index on JSONB does not stop it"
 sqlite3 c.db "CREATE TABLE t(a CHECK(a > 0)); PRAGMA ignore_check_constraints = on;
     INSERT INTO t VALUES(1), (-1)"
@@ -154,10 +154,7 @@ INSERT INTO "b(" VALUES(true, '2026-01-31', '2026-01-02T03:04',
 INSERT INTO c VALUES(false);
 END
 run "$sdb" export --sqlite own.sdb own.db
-is "$status:$err" "0:sdb: table b(: the file does not keep the type of \"ok\", \"date\", \"a t\", \
-\"it\"s\", \"price\", which SQLite lacks
-sdb: table c: the file does not keep the type of \"ok\", which SQLite lacks
-sdb: warning: the copy does not include the engine of the lsm-tables \
+is "$status:$err" "0:sdb: warning: the copy does not include the engine of the lsm-tables \
 \"a\", \"b(\", only their rows; use 'sdb backup' to copy them" \
     "tables with an engine and types of sdb's are exported"
 is "$(sqlite3 own.db "SELECT sql FROM sqlite_schema WHERE name = 'a'")" \

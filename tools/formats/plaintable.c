@@ -6,21 +6,25 @@
  *   find the way: a column's type is its second word, and the options follow the last parenthesis.
  *
  *       t(b BOOLEAN, d DECIMAL(4, 2) CHECK(d < 10)) ENGINE = LSM, STRICT
- *       t(b INT, d TEXT CHECK(CAST(d AS NUMERIC) < 10)) STRICT
+ *       t(b INT, d REAL CHECK(d < 10)) STRICT
  *
- * Invariants: I1 values need no change: a type becomes the one that they are stored as.
+ * Invariants: I1 values need no change: a type becomes the one that they are stored as, except
+ *   that a DECIMAL of up to 15 digits becomes REAL, so that SQLite compares it as a number.
  *   I2 BOOLEAN becomes INT, for an INTEGER that is the key would be the number of its row.
- * Not here: functions and clauses that SQLite lacks, in expressions, views and triggers.
+ * Not here: functions and clauses that SQLite lacks, in expressions, views and triggers
+ *   (ddl/portable_check.h).
  */
 #include "tools/formats/plaintable.h"
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/ddl/column_types.h"
+#include "sql-lite-frontend/ddl/portable_check.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/schema/standard_table.h"
@@ -122,14 +126,25 @@ static bool is_marked(struct piece before)
     return strncmp(after(before).end, " " DIALECT_STANDARD, strlen(" " DIALECT_STANDARD)) == 0;
 }
 
-/* Whether it is a column that stores decimals as text. `is_typed` is true of its whole table. */
+/* Whether the DECIMAL column that begins behind `before` becomes REAL. */
+static bool has_few_digits(struct piece before)
+{
+    const struct piece open = after(after(after(before)));
+    const unsigned long digits = *open.begin == '(' ? strtoul(after(open).begin, NULL, 10) : 0;
+
+    return digits <= STRICT_PRECISION_MAX &&
+           decimal_is_portable(strict_decimal((unsigned)digits, 0));
+}
+
+/* Whether it is a column whose decimals stay text. `is_typed` is true of its whole table. */
 static bool is_decimal(struct piece open, struct piece name, bool is_typed)
 {
     if (*name.begin == '\'') return false;
     for (struct piece p = open; *p.begin && *p.begin != ')'; p = end_of_part(p))
         if (is_same(unquoted(after(p)), unquoted(name)))
-            return is_marked(p) ? is(type_of(p), "decimal") || is(type_of(p), "numeric")
-                                : is_typed && is(type_of(p), "decimal");
+            return !has_few_digits(p) &&
+                   (is_marked(p) ? is(type_of(p), "decimal") || is(type_of(p), "numeric")
+                                 : is_typed && is(type_of(p), "decimal"));
     return false;
 }
 
@@ -187,8 +202,10 @@ static void write_strict_part(struct rewriting *r, struct piece before, bool str
     else if (vector)
         replace(r, whole.begin, whole.end, "BLOB");
     if (is(type, "boolean")) replace(r, whole.begin, whole.end, "INT");
-    if (is(type, "decimal") || is(type, "date") || is(type, "timestamp") || is(type, "uuid") ||
-        is(type, "json") || is(type, "time") || is(type, "timestamptz") || is(type, "interval"))
+    if (is(type, "decimal"))
+        replace(r, whole.begin, whole.end, has_few_digits(before) ? "REAL" : "TEXT");
+    if (is(type, "date") || is(type, "timestamp") || is(type, "uuid") || is(type, "json") ||
+        is(type, "time") || is(type, "timestamptz") || is(type, "interval"))
         replace(r, whole.begin, whole.end, "TEXT");
 }
 
@@ -222,6 +239,8 @@ static bool write_marked_part(struct rewriting *r, struct piece before)
         (void)snprintf(type, sizeof type, "%.*s", end > begin ? (int)(end - begin) : 0, begin);
         column.type = type;
         (void)sdb__standard_column_define(&column);
+        if (column.strict.type == STRICT_DECIMAL && has_few_digits(before))
+            column.affinity = AFFINITY_REAL;
     }
     replace(r, name_end, end, column.affinity == AFFINITY_TEXT      ? " TEXT "
                               : column.affinity == AFFINITY_INTEGER ? " INT "

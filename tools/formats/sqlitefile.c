@@ -20,6 +20,7 @@
 #include <unistd.h>
 #include <sdb/sql.h>
 
+#include "sql-lite-frontend/ddl/portable_check.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
 #include "tools/common/bytebuf.h"
 #include "tools/formats/plaintable.h"
@@ -407,38 +408,6 @@ static int copy_number(struct copy *c, const char *name)
     return run(c, text);
 }
 
-/* A vector is a BLOB to queries. */
-static bool sqlite_keeps_type(const sdb_stmt *rows, unsigned column)
-{
-    const char *type = sdb_stmt_result_type(rows, column).name;
-    const char *declared = sdb_stmt_declared(rows, column);
-
-    if (type && strcmp(type, "BLOB") == 0) return !declared || strcasecmp(declared, "BLOB") == 0;
-    return !type || strcmp(type, "INTEGER") == 0 || strcmp(type, "REAL") == 0 ||
-           strcmp(type, "TEXT") == 0;
-}
-
-static int note_lost_types(const struct copy *c, const char *table)
-{
-    struct bytebuf text = {0};
-    sdb_stmt *rows = NULL;
-    sdb_status status = SDB_NOMEM;
-
-    bytebuf_add_text(&text, "SELECT * FROM main.");
-    bytebuf_add_quoted_text(&text, table, '"');
-    if (!text.failed) status = sdb_stmt_prepare_sqlite(c->sql, text.data, text.size, &rows, NULL);
-    bytebuf_clear(&text);
-    for (unsigned i = 0; status == SDB_OK && i < sdb_stmt_columns(rows); i++)
-        if (!sqlite_keeps_type(rows, i))
-            bytebuf_add_format(&text, "%s\"%s\"", text.size ? ", " : "", sdb_stmt_name(rows, i));
-    if (text.size)
-        tool_note("sdb: table %s: the file does not keep the type of %s, which SQLite lacks", table,
-                  bytebuf_text(&text));
-    sdb_stmt_free(rows);
-    bytebuf_done(&text);
-    return status == SDB_OK ? STATUS_DONE : tool_fail_status(c->tool, status);
-}
-
 static int define_plain(const struct copy *c, const struct object *table)
 {
     struct bytebuf text = {0};
@@ -447,9 +416,6 @@ static int define_plain(const struct copy *c, const struct object *table)
     plaintable_write(&text, table->sql);
     done = text.failed ? tool_fail(c->tool, "out of memory")
                        : run(c, bytebuf_text(&text));
-    /* A definition that is copied as it is has the same types. */
-    if (!done && strcmp(bytebuf_text(&text), table->sql) != 0)
-        done = note_lost_types(c, table->name);
     bytebuf_done(&text);
     return done;
 }
@@ -493,6 +459,7 @@ static int copy_object(struct copy *c, struct object *o)
 {
     bool table = strcmp(o->type, "table") == 0;
     const char *lacking;
+    sdb_status status;
     int done;
 
     if (o->is_not_stored || vtab_is_definition(o->sql)) return STATUS_DONE;
@@ -508,6 +475,8 @@ static int copy_object(struct copy *c, struct object *o)
     if (lacking) return skip_dependent(c, o, lacking);
     if (!c->import && plaintable_is_standard(o->sql))
         return tool_fail(c->tool, PLAINTABLE_STANDARD_MESSAGE, o->name);
+    status = c->import ? SDB_OK : sdb__portable_check(c->sql, o->sql);
+    if (status != SDB_OK) return tool_fail_status(c->tool, status);
     if (!c->import && strcmp(o->type, "index") == 0) return export_index(c, o);
     done = c->import ? run(c, o->sql) : table ? define_plain(c, o) : export_definition(c, o);
     if (done || !table) return done;

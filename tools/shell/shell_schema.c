@@ -13,6 +13,7 @@
 
 #include "index/kv/core/missing_objects.h"
 #include "sql-lite-frontend/legacy/api/dump_needs.h"
+#include "sql-lite-frontend/ddl/portable_check.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "tools/common/bytebuf.h"
@@ -260,17 +261,63 @@ static void add_quoted_value(struct dumping *d, sdb_slice name, bool is_first)
     bytebuf_done(&text);
 }
 
+struct dumped_table {
+    struct dumping *dump;
+    sdb_stmt *all; /* SELECT * of the table, for its types; NULL unless the dump is for SQLite */
+};
+
+static bool has_time_zone(const struct dumped_table *table, const char *column)
+{
+    for (unsigned i = 0; table->all && i < sdb_stmt_columns(table->all); i++) {
+        const char *type = sdb_stmt_result_type(table->all, i).name;
+
+        if (strcmp(sdb_stmt_name(table->all, i), column) == 0)
+            return type && strcmp(type, "TIMESTAMPTZ") == 0;
+    }
+    return false;
+}
+
+/* SQLite's date functions take UTC without an offset, and cannot read "+00". */
 static int add_column(void *context, sdb_stmt *row)
 {
-    add_quoted_value(context, sdb_stmt_text(row, 1), sdb_stmt_int(row, 0) == 0);
+    const struct dumped_table *table = context;
+    const sdb_slice name = sdb_stmt_text(row, 1);
+    struct bytebuf *select = &table->dump->select, column = {0};
+
+    bytebuf_add(&column, name.data, name.size);
+    select->failed |= column.failed;
+    if (has_time_zone(table, bytebuf_text(&column))) {
+        bytebuf_add_text(select, sdb_stmt_int(row, 0) ? " || ',' || " : " || ");
+        bytebuf_add_text(select, "replace(quote(");
+        bytebuf_add_quoted_text(select, bytebuf_text(&column), '"');
+        bytebuf_add_text(select, "), '+00', '')");
+    } else {
+        add_quoted_value(table->dump, name, sdb_stmt_int(row, 0) == 0);
+    }
+    bytebuf_done(&column);
     return 0;
+}
+
+static int prepare_types(struct dumped_table *table, const char *name)
+{
+    struct bytebuf text = {0};
+    sdb_status status = SDB_NOMEM;
+
+    bytebuf_add_text(&text, "SELECT * FROM main.");
+    bytebuf_add_quoted_text(&text, name, '"');
+    if (!text.failed)
+        status = sdb_stmt_prepare_sqlite(table->dump->shell->sql, text.data, text.size, &table->all,
+                                         NULL);
+    bytebuf_done(&text);
+    return status == SDB_OK ? STATUS_DONE : tool_fail_status(table->dump->shell->tool, status);
 }
 
 /* `verb` begins the statement for each row. */
 static int dump_rows(struct dumping *d, const char *verb, const char *table, bool is_view)
 {
     struct bytebuf text = {0}, head = {0};
-    int done;
+    struct dumped_table typed = {d, NULL};
+    int done = d->for_sqlite ? prepare_types(&typed, table) : STATUS_DONE;
 
     bytebuf_add_text(&text, "PRAGMA main.table_info(");
     bytebuf_add_quoted_text(&text, table, '"');
@@ -281,7 +328,8 @@ static int dump_rows(struct dumping *d, const char *verb, const char *table, boo
     d->select.size = 0;
     bytebuf_add_text(&d->select, "SELECT ");
     bytebuf_add_quoted_text(&d->select, bytebuf_text(&head), '\'');
-    done = run(d->shell, &text, add_column, d);
+    if (!done) done = run(d->shell, &text, add_column, &typed);
+    sdb_stmt_free(typed.all);
     bytebuf_add_text(&d->select, " || ')' FROM main.");
     bytebuf_add_quoted_text(&d->select, table, '"');
     if (!done) done = run(d->shell, &d->select, print_line, statement_end);
@@ -405,6 +453,7 @@ static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
     const sdb_slice sql = sdb_stmt_text(row, 0);
     struct bytebuf text = {0};
     bool is_handled = true;
+    sdb_status status;
 
     bytebuf_add(&text, sql.data, sql.size);
     if (text.failed)
@@ -421,6 +470,9 @@ static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
         d->done = dump_on_demand_view(d, name, bytebuf_text(&text));
     else if (d->for_sqlite && plaintable_is_standard(bytebuf_text(&text)))
         d->done = tool_fail(d->shell->tool, PLAINTABLE_STANDARD_MESSAGE, name);
+    else if (d->for_sqlite &&
+             (status = sdb__portable_check(d->shell->sql, bytebuf_text(&text))) != SDB_OK)
+        d->done = tool_fail_status(d->shell->tool, status);
     else
         is_handled = false;
     bytebuf_done(&text);
