@@ -25,7 +25,6 @@
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/schema/standard_table.h"
-#include "sql-lite-frontend/types/exported_type.h"
 #include "sql-lite-frontend/types/nested_value.h"
 
 enum { EXPORT_FLUSH_BYTES = 256 << 10 };
@@ -34,13 +33,12 @@ struct export_column {
     const char *name; /* unique in JSON */
     bool is_boolean, is_json, is_vector;
     bool has_json_members; /* it is a list or struct with the type JSON inside */
-    bool has_loss;
+    bool has_null, has_text; /* in the rows so far */
     bool is_loose;        /* its values need not have its declared type */
     uint8_t reader_type;  /* from sdb__reader_type_of */
     uint8_t guessed_type; /* what an import would infer from its first time, or TYPE_INFERRED */
     enum xlsx_form text_form;
     sdb_type first_type; /* of its values; a real may count as an integer */
-    struct exported_type exported;
 };
 
 struct export_run {
@@ -48,7 +46,6 @@ struct export_run {
     sdb_stmt *stmt;
     struct export_column *columns;
     unsigned count;
-    struct export_medium medium;
     struct arena arena;
     struct text_writer out;
     struct arena row_arena;
@@ -374,83 +371,65 @@ static bool import_keeps_value(struct export_run *e, unsigned column)
     }
 }
 
-/* Returns the cause, or NULL. */
-static const char *find_export_loss(struct export_run *e, unsigned column)
+/* Why the file cannot hold a value, or NULL. */
+static const char *find_lost_bytes(struct export_run *e, unsigned column)
 {
     const struct text_export *job = e->job;
     const bool is_csv = job->format == EXPORT_CSV;
-    const bool marks_blobs =
-        job->writes_hex_blobs || job->keeps_byte_types || e->columns[column].is_vector;
-    const bool is_inferred = e->columns[column].reader_type == TYPE_INFERRED;
-    /* Most results of expressions have no type, and a warning about each would be noise. */
-    const bool checks_type = e->columns[column].is_loose && (job->is_exact || !is_inferred);
-    sdb_type type = sdb_stmt_type(e->stmt, column), *first = &e->columns[column].first_type;
+    const sdb_type type = sdb_stmt_type(e->stmt, column);
     sdb_slice text;
 
-    if (type == SDB_NULL)
-        return is_csv && e->count == 1 && !job->allows_blank_lines && *first != SDB_INTEGER &&
-                       *first != SDB_REAL
-                   ? "a row of one NULL may load again as empty text; add a column" : NULL;
-    if (type == SDB_REAL && !(checks_type && is_inferred)) type = SDB_INTEGER;
-    if (type == SDB_BLOB && job->keeps_byte_types) return NULL;
-    if (*first == SDB_NULL) *first = type;
-    if (type != *first) return "values of mixed types may load again as one type; use .dump";
-    if (checks_type && !import_keeps_value(e, column))
-        return is_inferred ? "an import may infer another type for this text; use .dump"
-                           : "an import would convert this value to the column's declared type, or "
-                             "refuse it; use .dump";
-    if (type == SDB_INTEGER || type == SDB_REAL || job->format == EXPORT_XLSX) return NULL;
+    if (type != (is_csv ? SDB_TEXT : SDB_BLOB) || job->format == EXPORT_XLSX) return NULL;
     text = sdb_stmt_text(e->stmt, column);
-    if (is_csv && type == SDB_TEXT && !utf8_is_valid(text.data, text.size))
-        return "text that is not UTF-8 would not load again unchanged; CAST it AS BLOB";
-    if (!is_csv && type == SDB_BLOB && !marks_blobs && utf8_is_valid(text.data, text.size))
-        return "a blob would load again as text; use --exact-blobs";
-    return NULL;
+    if (is_csv)
+        return utf8_is_valid(text.data, text.size) ? NULL
+                                                   : "the text is not UTF-8; CAST it AS BLOB";
+    if (job->writes_hex_blobs || job->keeps_byte_types || e->columns[column].is_vector ||
+        !utf8_is_valid(text.data, text.size))
+        return NULL;
+    return "JSON would have this blob as text; use --exact-blobs, or CAST it AS TEXT";
 }
 
-/* `status` is a failure, with its message. */
-static sdb_status report_export_loss(const struct text_export *job, sdb_status status)
+/* Why an import would give a value another type, or NULL. The formats have no schema. */
+static const char *find_lost_type(struct export_run *e, unsigned column)
 {
-    if (job->is_exact) return status;
-    if (job->on_loss) job->on_loss(job->context, sdb_errmsg());
-    return SDB_OK;
+    struct export_column *c = &e->columns[column];
+    const bool is_inferred = c->reader_type == TYPE_INFERRED;
+    sdb_type type = sdb_stmt_type(e->stmt, column);
+
+    if (type == SDB_NULL || (type == SDB_BLOB && e->job->keeps_byte_types)) return NULL;
+    if (type == SDB_REAL && !(c->is_loose && is_inferred)) type = SDB_INTEGER;
+    if (c->first_type == SDB_NULL) c->first_type = type;
+    if (type != c->first_type) return "values of mixed types may load again as one type; use .dump";
+    if (!c->is_loose || import_keeps_value(e, column)) return NULL;
+    return is_inferred ? "an import may infer another type for this text; use .dump"
+                       : "an import would convert this value to the column's declared type, or "
+                         "refuse it; use .dump";
 }
 
-static sdb_status report_export_losses(struct export_run *e)
+/* A row of one NULL is written as empty text, which only a column of another type cannot hold. */
+static bool loses_null(struct export_run *e)
 {
+    struct export_column *c = e->columns;
+
+    if (e->count != 1 || e->job->format != EXPORT_CSV || e->job->allows_blank_lines) return false;
+    c->has_null |= sdb_stmt_type(e->stmt, 0) == SDB_NULL;
+    c->has_text |= sdb_stmt_type(e->stmt, 0) == SDB_TEXT;
+    return c->has_null && c->has_text &&
+           (c->reader_type == SDB_READER_TEXT || c->reader_type == TYPE_INFERRED);
+}
+
+static sdb_status check_exported_row(struct export_run *e)
+{
+    if (loses_null(e))
+        return name_exported_cell(e, 0, FAIL(SDB_INVALID, "CSV of one column would have NULL as "
+                                             "empty text; add a column, or use coalesce()"));
     for (unsigned i = 0; i < e->count; i++) {
-        const char *cause = e->columns[i].has_loss ? NULL : find_export_loss(e, i);
+        const char *cause = e->job->is_exact ? find_lost_type(e, i) : NULL;
 
-        TRY(sdb__exported_type_add(&e->columns[i].exported, e->medium, &e->arena,
-                                   sdb__method_column(e->stmt, i)));
-        if (!cause) continue;
-        e->columns[i].has_loss = true;
-        TRY(report_export_loss(e->job, name_exported_cell(e, i, FAIL(SDB_INVALID, "%s", cause))));
+        if (!cause) cause = find_lost_bytes(e, i);
+        if (cause) return name_exported_cell(e, i, FAIL(SDB_INVALID, "%s", cause));
     }
-    return SDB_OK;
-}
-
-/* This is never an error, because the values still load into a table that has the types. */
-static sdb_status report_lost_types(struct export_run *e)
-{
-    enum { LIST_BYTES = 300 };
-    struct text_writer text = {.arena = &e->arena};
-    unsigned lost = 0, listed = 0;
-
-    write_text(&text, "the file does not keep the type of ");
-    for (struct export_column *c = e->columns; c < e->columns + e->count; c++) {
-        const sdb_status status = sdb__exported_type_check(&c->exported, e->medium, &e->arena);
-
-        if (status != SDB_END) TRY(status);
-        lost += status == SDB_END;
-        if (status != SDB_END || text.buffer.size > LIST_BYTES) continue;
-        sdb__write_format(&text, "%s%s", listed++ ? ", " : "", EXCERPT(c->name, strlen(c->name)));
-    }
-    if (listed < lost) sdb__write_format(&text, " and %u more", lost - listed);
-    write_text(&text, "; import it into an existing table, or export as Parquet");
-    sdb__write_terminated(&text, "", 0);
-    if (text.failed) return SDB_NOMEM;
-    if (lost && e->job->on_loss) e->job->on_loss(e->job->context, (const char *)text.buffer.data);
     return SDB_OK;
 }
 
@@ -513,12 +492,6 @@ static enum xlsx_form sheet_form_of(const char *declared)
 
 static sdb_status describe_export(struct export_run *e)
 {
-    const enum export_format format = e->job->format;
-    const bool is_json = format == EXPORT_JSON || format == EXPORT_JSON_LINES;
-
-    e->medium = (struct export_medium){
-        is_json ? CELL_STRING : format == EXPORT_CSV ? CELL_QUOTED : CELL_LITERAL,
-        !is_json || e->job->writes_hex_blobs, e->stmt->sql->is_standard};
     e->count = sdb_stmt_columns(e->stmt);
     e->columns = sdb__arena_alloc(&e->arena, (e->count + 1) * sizeof *e->columns);
     if (!e->columns) return SDB_NOMEM;
@@ -540,7 +513,6 @@ static sdb_status describe_export(struct export_run *e)
         column->is_loose = !column->is_vector &&
                            (strict_is_dynamic(strict) ||
                             (strict.flags & TYPE_UNCERTAIN && sdb_stmt_declared(e->stmt, i)));
-        sdb__exported_type_begin(&column->exported, strict);
         column->name = export_name(e, i);
         if (!column->name) return SDB_NOMEM;
         if (e->job->keeps_byte_types && has_base64_sibling(e, column->name))
@@ -595,7 +567,7 @@ static sdb_status export_sheet(struct export_run *e, sdb_status status)
     for (const struct export_column *c = e->columns; c < e->columns + e->count; c++)
         TRY(sdb__xlsx_add_cell(&e->sheet, XLSX_TEXT, (sdb_slice){c->name, strlen(c->name)}));
     for (; status == SDB_OK; status = sdb_stmt_step(e->stmt)) {
-        TRY(report_export_losses(e));
+        TRY(check_exported_row(e));
         TRY(sdb__xlsx_add_row(&e->sheet));
         for (unsigned i = 0; i < e->count; i++)
             TRY(name_exported_cell(e, i, export_sheet_cell(e, i)));
@@ -613,7 +585,7 @@ static sdb_status export_rows(struct export_run *e)
     if (e->job->format == EXPORT_XLSX) return export_sheet(e, status);
     export_header(e);
     for (; status == SDB_OK; status = sdb_stmt_step(e->stmt)) {
-        TRY(report_export_losses(e));
+        TRY(check_exported_row(e));
         (e->job->format == EXPORT_CSV ? export_csv_row : export_json_row)(e);
         e->job->rows++;
         if (e->out.buffer.size >= EXPORT_FLUSH_BYTES || e->out.failed) TRY(flush_export(e));
@@ -630,9 +602,8 @@ sdb_status sdb__export_text(struct text_export *job, sdb_stmt *stmt)
         job, stmt, .arena.allocator = allocator, .out.allocator = allocator,
         .row_arena.allocator = allocator,
         .sheet = {allocator, write_workbook_bytes, poll_workbook_export, .context = &e}};
-    sdb_status status = export_rows(&e);
+    const sdb_status status = export_rows(&e);
 
-    if (status == SDB_OK) status = report_lost_types(&e);
     if (e.sheet.xml.allocator) sdb__xlsx_writer_done(&e.sheet);
     sdb__arena_done(&e.row_arena);
     writer_done(&e.out);

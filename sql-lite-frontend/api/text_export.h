@@ -16,13 +16,11 @@ struct text_export {
     bool allows_blank_lines; /* for a CSV row of one NULL */
     bool writes_hex_blobs;   /* JSON has blobs as CSV does, so that a reader knows them */
     bool keeps_byte_types;   /* JSON has a second member where blob and text would look alike */
-    bool is_exact;           /* a value that `on_loss` would be told of is an error */
+    bool is_exact;           /* a value whose type an import would not restore is an error */
     const char *null_text; /* CSV; NULL: an empty cell */
     sdb_status (*write)(void *context, const void *data, size_t size);
     /* May be NULL. Told of a column whose name JSON cannot repeat. */
     void (*on_rename)(void *context, unsigned column, const char *name);
-    /* May be NULL. Told of each column whose values an import would change, and of lost types. */
-    void (*on_loss)(void *context, const char *message);
     void *context;
     uint64_t rows, guarded; /* so far */
 };

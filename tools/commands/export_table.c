@@ -38,12 +38,6 @@ static void note_renamed_column(void *context, unsigned column, const char *name
               sdb_stmt_name(job->stmt, column), name);
 }
 
-static void note_export_loss(void *context, const char *message)
-{
-    (void)context;
-    tool_note("sdb: %s", message);
-}
-
 static int write_rows(struct table_export *job)
 {
     sdb_status status;
@@ -124,8 +118,7 @@ int export_table(struct tool *tool, sdb_db *db, const struct args *args, const c
 {
     struct table_export job = {
         .tool = tool, .args = args,
-        .text = {.write = write_exported_text, .on_rename = note_renamed_column, .context = &job,
-                 .on_loss = note_export_loss}};
+        .text = {.write = write_exported_text, .on_rename = note_renamed_column, .context = &job}};
     sdb_sql *sql = NULL;
     int done;
 

@@ -170,15 +170,6 @@ static sdb_status prepare_copied_query(struct copy_job *job, sdb_stmt **out_quer
     return SDB_OK;
 }
 
-static void warn_of_copy_loss(void *output_file, const char *message)
-{
-    const struct output_file *file = output_file;
-    sdb_import_options options = {.name = "COPY"};
-
-    sdb__file_route_notices(file->sql, &options);
-    IMPORT_WARN(&options, "%s", message);
-}
-
 static sdb_status copy_to_text(struct copy_job *job, sdb_stmt *query, struct text_export *text)
 {
     const char *path = job->copy->path, *extension = strrchr(path, '.');
@@ -212,8 +203,7 @@ static sdb_status write_copy(struct copy_job *job, sdb_stmt *query)
 {
     const char *format = job->format ? job->format : format_of_path(job->copy->path);
     struct text_export text = {.write = sdb__output_write, .allows_blank_lines = true,
-                               .writes_hex_blobs = true, .is_exact = job->is_exact,
-                               .on_loss = warn_of_copy_loss};
+                               .writes_hex_blobs = true, .is_exact = job->is_exact};
     char reader[32];
 
     /* A workbook always has a header, but statements written for DuckDB ask for it. */

@@ -10,8 +10,10 @@ rows() {
 "$sdb" t.sdb "CREATE TABLE t($columns); INSERT INTO t VALUES ('x', x'00ff', x'6162', 1),
     (x'ff', x'', 'ab', x'31'), (CAST(x'e9' AS TEXT), 'text', CAST(x'ff' AS TEXT), 2),
     (NULL, CAST('\\x00' AS BLOB), x'00', NULL)"
-is "$("$sdb" export t.sdb - --format jsonl --table t | head -n 1)" \
-    '{"a":"x","b_base64":"AP8=","c":"ab","n":1}' "by default, a column has one member"
+run "$sdb" export t.sdb - --format jsonl --table t
+like "$status:$err" '1:*column "c", row 1*--exact-blobs*' "by default, a blob does not become text"
+is "$("$sdb" export t.sdb - --format jsonl --query 'SELECT a, b FROM t LIMIT 1')" \
+    '{"a":"x","b_base64":"AP8="}' "and a column has one member"
 run "$sdb" export t.sdb t.csv --table t --exact-blobs
 like "${err?}" "*only to json*" "CSV refuses --exact-blobs"
 run "$sdb" export t.sdb t.jsonl --table t --exact-blobs

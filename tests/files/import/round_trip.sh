@@ -5,8 +5,6 @@
 
 formats='csv tsv json jsonl parquet'
 [ "$(grep -cE 'define HAVE_(ZIP|EXPAT) 1' "$build/config.h")" = 2 ] && formats="$formats xlsx"
-lost='the file does not keep the type of'
-advice='; import it into an existing table, or export as Parquet'
 "$sdb" t.sdb 'PRAGMA dialect = standard'
 run "$sdb" t.sdb "$(cat <<'END'
 CREATE TABLE t(i BIGINT, r DOUBLE, s TEXT, b BLOB, f BOOLEAN, d DATE, c TIME, m TIMESTAMP,
@@ -44,7 +42,7 @@ ok "a JSON member of a struct is nested" grep -qF '"j":[{"x":[1]},' e.jsonl
 "$sdb" export t.sdb all.dump >.log && "$sdb" import dumped.sdb all.dump >.log
 is "$("$sdb" dumped.sdb '.mode quote' 'FROM t')" "$rows" "a dump"
 
-# In a new table, each column has its type and values again, or else the export has named it.
+# In a new table, each column has its type and values again, unless the format lacks the type.
 "$sdb" t.sdb "CREATE TABLE m AS SELECT true AS f, 1 AS i, 2e0 AS r, 9.50::DECIMAL(8, 2) AS fixed,
         1.5::DECIMAL AS varying, 10::DECIMAL(50, 2) AS wide, DATE '2024-01-31' AS d,
         TIME '07:30:00' AS c, TIMESTAMP '2024-01-31 00:00' AS m, INTERVAL '1 day' AS p,
@@ -64,12 +62,11 @@ changed() { # prints the columns of a new table that differ from those of m
 while read -r format names; do
     case $formats in *$format*) ;; *) continue ;; esac
     run "$sdb" t.sdb "COPY m TO 'mc.$format'"
-    is "$status:$err" "0:${names:+sdb: COPY: $lost $names$advice}" "$format: COPY names lost types"
+    is "$status:$err" 0: "$format: COPY of all types"
     run "$sdb" t.sdb "import mc.$format --table c_$format" "$(changed "c_$format")"
-    is "$status:$(echo "$out" | tail -n +2)" "0:$names" "$format: and only those are lost"
-    case $format in json*) names=$(echo "$names" | sed 's/"j", /&"b", /') ;; esac
+    is "$status:$(echo "$out" | tail -n +2)" "0:$names" "$format: only these types are lost"
     run "$sdb" t.sdb "export me.$format --table m"
-    is "$status:$err" "0:${names:+sdb: $lost $names$advice}" "$format: so does sdb export"
+    is "$status:$err" 0: "$format: sdb export of all types"
 done <<'END'
 parquet
 csv "fixed", "varying", "wide", "p", "j", "u", "l", "ld", "o", "oj", "number", "day", "n", "v", "g"
@@ -123,7 +120,7 @@ run "$sdb" :memory: "CREATE TABLE t(m DATETIME, d DATE, f BOOLEAN, n NUMERIC, c 
     INSERT INTO t VALUES ('2024-01-01 10:00:00', '2024-01-01', 1, 1.5, 'noon', '1', '2024-01-01');
     COPY t TO 'yes.csv' (EXACT); COPY t FROM 'yes.csv'; SELECT count(*) FROM t
     GROUP BY m, d, f, n, c, s, v"
-is "$out$err" "2sdb: COPY: $lost \"s\"$advice" "but takes the values that an import keeps"
+is "$out$err" 2 "but takes the values that an import keeps"
 "$sdb" export t.sdb nulls.csv --query "SELECT 'x' AS a, 'y' AS b UNION ALL SELECT NULL, NULL" \
     >/dev/null
 "$sdb" import nulls.sdb nulls.csv --table t >/dev/null 2>&1
@@ -140,9 +137,11 @@ is "$("$sdb" :memory: "SELECT count(*), max(rowid), max(a) FROM 'sparse.csv'" 2>
     "300001|300002|7" "a run of blank lines may be longer than the window"
 run "$sdb" import sparse.sdb sparse.csv --table t --max-row-size 100K
 like "$status:$err" "1:*line 2: the empty rows*--max-row-size*" "but not longer than a row may be"
+run "$sdb" export t.sdb no.csv --query "SELECT NULL AS a UNION ALL SELECT 'x'"
+like "$status:$err" '1:*column "a"*NULL as empty text*' "a lone NULL does not become empty text"
 ok "a refusal leaves no file" test -z "$(find . -name 'no.*')"
 run "$sdb" export t.sdb loose.jsonl --table t
-like "$status:$err" '0:*column "b"*use --exact-blobs*' "without --exact, a loss is a warning"
+like "$status:$err" '1:*column "b"*use --exact-blobs*' "a lost blob is an error without --exact"
 
 case $formats in *xlsx) ;; *) done_testing ;; esac
 run "$sdb" :memory: "COPY (SELECT 1) TO 'c.xlsx' (HEADER);
