@@ -25,7 +25,8 @@
  *   - Of STRICT tables BOOLEAN is boolean, DATE date32, TIMESTAMP timestamp[us], and DECIMAL(p, s)
  *     decimal128 if p is at most 38. Other decimals, and UUID, are utf8. A TIMESTAMP column is
  *     timestamp[ns] if its first batch needs that.
- *   - Lists and structs are list and struct arrays of those types.
+ *   - Lists and structs are list and struct arrays of those types. A vector is a list of float32,
+ *     or of float64 if its elements are.
  *   - The stream reads the statement, and belongs to its thread. Release it before the statement is
  *     freed. Batches are on their own: any thread may keep one for as long as it likes.
  */

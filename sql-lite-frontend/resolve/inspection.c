@@ -12,6 +12,11 @@
 #include "sql-lite-frontend/schema/standard_table.h"
 
 #define INSPECTED "sdb inspected"
+/* The bytes of a blob or a geometry are no text. */
+#define AS_TEXT(x) "iif(typeof(" x ") = 'blob', '\\x' || hex(" x "), " x " || '')"
+/* The squares of larger numbers overflow, which is an error. */
+#define SMALL_NUMBER "iif(n BETWEEN -1e150 AND 1e150, n, NULL)"
+#define DEVIATION "iif(count(" SMALL_NUMBER ") = count(n), stddev_samp(" SMALL_NUMBER "), NULL)"
 
 enum { INSPECTED_NAME_MAX = 16 };
 
@@ -72,7 +77,7 @@ static const char *distribution_of(const struct parse *p, const struct fact *fac
     if (strict_is_datetime(fact->strict))
         return "avg(v) || '', NULL, quantile_cont(v, 0.25) || '', "
                "quantile_cont(v, 0.5) || '', quantile_cont(v, 0.75) || ''";
-    return "avg(n), stddev_samp(n), quantile_cont(n, 0.25), quantile_cont(n, 0.5), "
+    return "avg(n), " DEVIATION ", quantile_cont(n, 0.25), quantile_cont(n, 0.5), "
            "quantile_cont(n, 0.75)";
 }
 
@@ -86,20 +91,24 @@ static void write_summary(struct parse *p, struct sql_text *t, struct with *inpu
     sdb__text_add(t, "SELECT * FROM (");
     for (unsigned i = 0; name && i < input->fact_count; i++, name += INSPECTED_NAME_MAX) {
         struct fact *fact = &input->facts[i];
+        const bool is_own = strict_is_own(fact->strict) || fact->vector_format;
 
         sdb__text_add(t, i ? " UNION ALL SELECT " : "SELECT ");
         add_name_and_type(p, t, fact);
         (void)snprintf(name, INSPECTED_NAME_MAX, "c%u", i); /* its own name may not be unique */
         fact->name = name;
-        sdb__text_add(t, "min(v) || '', max(v) || '', approx_count_distinct(v), ");
+        sdb__text_add(t, is_own ? "min(v) || '', max(v) || ''"
+                                : AS_TEXT("min(v)") ", " AS_TEXT("max(v)"));
+        sdb__text_add(t, ", approx_count_distinct(v), ");
         sdb__text_add(t, distribution_of(p, fact));
         sdb__text_add(t, ", count(*), (100.0 * (count(*) - count(v)) / nullif(count(*), 0))"
                          "::DECIMAL(9, 2) FROM (SELECT v, ");
         sdb__text_add(t, fact->strict.type == STRICT_DECIMAL ? "CAST(v AS REAL)"
-                         : strict_is_own(fact->strict)       ? "NULL"
+                         : is_own                            ? "NULL"
                          : "iif(typeof(v) IN ('integer', 'real'), v, NULL)");
         sdb__text_add(t, " AS n FROM (SELECT ");
         sdb__text_add(t, name);
+        if (fact->vector_format) sdb__text_add(t, "::REAL[]");
         sdb__text_add(t, " AS v FROM \"" INSPECTED "\"))");
     }
     sdb__text_add(t, ") t(column_name, column_type, min, max, approx_unique, avg, std, q25, q50, "

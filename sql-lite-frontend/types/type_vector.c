@@ -5,6 +5,7 @@
 #include "engine/base/status.h"
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/parse/nested_syntax.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
@@ -79,6 +80,11 @@ static unsigned vector_format_of(const struct expr *x)
     "vector_extract vector_norm l2_norm l1_distance l2_distance vector_distance_l2 "               \
     "cosine_distance vector_distance_cos inner_product vector_negative_inner_product "             \
     "vector_distance_dot "
+
+/* Aggregates and window functions that return one value of their first argument. */
+#define VECTOR_PICKERS                                                                             \
+    " min max any_value first last arg_min arg_max min_by max_by first_value last_value "          \
+    "nth_value lag lead "
 
 static bool yields_vector(const struct expr *x)
 {
@@ -276,6 +282,76 @@ void sdb__type_vector_as_text(struct parse *p, struct expr *x)
         to.type == STRICT_TEXT)
         x->left = sdb__expr_internal_call(p, &f, x->left, strict_of(STRICT_ANY));
 }
+
+/* ---- vectors as lists --------------------------------------------------------------------- */
+
+unsigned sdb__vector_format_returned(const struct expr *x, const struct select *core)
+{
+    const struct fact *from = sdb__expr_fact(x, core);
+    unsigned format = 0, position = 0;
+
+    if (x->kind == EXPR_SELECT && (unsigned)x->column < x->select->column_count)
+        from = &x->select->columns[x->column];
+    if (from && from->vector_format) return from->vector_format;
+    if (is_vector_column(x) || strict_is_vector(x->strict)) return x->strict.places;
+    if (sdb__expr_is_choice(x) || sdb__expr_calls(x, VECTOR_PICKERS)) {
+        for (const struct item *i = x->list.first; i; i = i->next, position++)
+            if (sdb__expr_is_choice(x) ? sdb__choice_returns(x, position) : !position)
+                format = vector_format_of_both(format, sdb__vector_format_returned(i->expr, core));
+        return vector_format_of_both(format,
+                                     x->right ? sdb__vector_format_returned(x->right, core) : 0);
+    }
+    if (!yields_vector(x)) return 0;
+    if (sdb__expr_calls(x, " vector64 vector_from_blob ")) return EMBEDDING_FLOAT64;
+    if (sdb__expr_calls(x, " l2_normalize subvector vector_slice vector_concat "))
+        format = sdb__vector_format_returned(x->list.first->expr, core);
+    return vector_format_of_both(format, EMBEDDING_FLOAT32);
+}
+
+sdb_status sdb__vector_column_read(unsigned format, struct value value, struct arena *arena,
+                                   struct embedding *out)
+{
+    if (value.type == VALUE_TEXT && (format == EMBEDDING_BIT || format == EMBEDDING_FLOAT64))
+        TRY(sdb__embedding_cast(&(struct embedding){.format = format}, arena, &value));
+    return sdb__embedding_read(&value, arena, out);
+}
+
+/* The second argument is the format of the column. */
+static sdb_status vector_as_list(const struct call *call, const struct value *const *args,
+                                 unsigned count, struct value *out)
+{
+    struct embedding vector;
+
+    (void)count;
+    *out = value_null();
+    if (args[0]->type == VALUE_NULL) return SDB_OK;
+    TRY(sdb__vector_column_read((unsigned)args[1]->i, *args[0], call->arena, &vector));
+    return sdb__embedding_to_json(&vector, call->arena, out);
+}
+
+void sdb__type_vector_as_list(struct parse *p, struct expr **at, const struct select *core)
+{
+    static const struct function f = {.name = "VECTOR_AS_LIST", 2, 2, PURE, vector_as_list};
+    unsigned format;
+    struct expr *call;
+
+    if (p->status != SDB_OK) return;
+    format = strict_is_plain_bits((*at)->strict) ? EMBEDDING_BIT
+                                                 : sdb__vector_format_returned(*at, core);
+    if (!format) return;
+    call = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
+    sdb__call_append(p, call, value_int(format));
+    if (p->status == SDB_OK) *at = call;
+}
+
+void sdb__type_vector_cast_to_list(struct parse *p, struct expr *x, const struct select *core)
+{
+    assert(x->kind == EXPR_CAST);
+    if (x->op && x->name && sdb__type_name_is_nested(x->name, true))
+        sdb__type_vector_as_list(p, &x->left, core);
+}
+
+/* ---- the rules of operations -------------------------------------------------------------- */
 
 void sdb__type_vector_operands(const struct typing *t, struct expr *x)
 {

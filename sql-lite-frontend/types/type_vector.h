@@ -33,5 +33,25 @@ void sdb__type_vector_operands(const struct typing *t, struct expr *x);
 void sdb__type_lists_beside_vectors(struct parse *p, struct expr *x);
 /* Makes `vector::TEXT` return a JSON array, and not the bytes of the blob. `x` is a cast. */
 void sdb__type_vector_as_text(struct parse *p, struct expr *x);
+/*
+ * Makes a vector the JSON array of its elements, which converts to a list. Others are unchanged.
+ * With `core`, which may be NULL, that includes what a subquery has computed.
+ */
+void sdb__type_vector_as_list(struct parse *p, struct expr **at, const struct select *core);
+/* Applies that to the operand of a cast such as `x::REAL[]`. */
+void sdb__type_vector_cast_to_list(struct parse *p, struct expr *x, const struct select *core);
+
+/* The enum embedding_format of the vectors that an expression of `core` returns, or 0. */
+unsigned sdb__vector_format_returned(const struct expr *x, const struct select *core);
+/* Reads a value of a column with that format. Outside STRICT tables it may be text. */
+SDB_MUST_USE sdb_status sdb__vector_column_read(unsigned format, struct value value,
+                                                struct arena *arena, struct embedding *out);
+
+/* A format that holds the elements of both. Either may be 0. */
+static inline unsigned vector_format_of_both(unsigned a, unsigned b)
+{
+    if (!a || !b || a == b) return a ? a : b;
+    return a == EMBEDDING_FLOAT64 || b == EMBEDDING_FLOAT64 ? EMBEDDING_FLOAT64 : EMBEDDING_FLOAT32;
+}
 
 #endif

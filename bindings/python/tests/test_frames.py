@@ -44,6 +44,30 @@ class CapsuleTest(DatabaseTest):
         self.assertIn("sdb:standard", self.value("SELECT sql FROM sqlite_schema WHERE name = 'u'"))
 
     @needs("pyarrow")
+    def test_vectors_are_lists_of_floats(self):
+        import pyarrow
+
+        self.db.execute("CREATE TABLE t(v VECTOR(2), h HALFVEC(2), d F64_BLOB(1)) STRICT")
+        self.db.execute("INSERT INTO t VALUES ('[1, 2]', '[0.5, -3]', '[0.1]'), (NULL, NULL, NULL)")
+        table = pyarrow.table(self.db.execute("SELECT * FROM t"))
+        self.assertEqual(table.to_pydict(), {"v": [[1, 2], None], "h": [[0.5, -3], None],
+                                             "d": [[0.1], None]})
+        self.assertEqual([str(kind.value_type) for kind in table.schema.types],
+                         ["float", "float", "double"])
+        self.db.insert_arrow("t", table)
+        self.db.insert_arrow("t", table.cast(pyarrow.schema(
+            [field.remove_metadata() for field in table.schema])))
+        self.assertEqual(self.value("SELECT count(*) FROM t WHERE v NOT NULL GROUP BY v, h, d"), 3)
+
+    @needs("pyarrow")
+    def test_column_without_a_type_refuses_long_decimals(self):
+        import pyarrow
+
+        self.db.insert_arrow("t", pyarrow.table({"v": [None]}))
+        with self.assertRaisesRegex(sdb.Error, "over 15 digits"):
+            self.db.insert_arrow("t", pyarrow.table({"v": [Decimal("1234567890.1234567")]}))
+
+    @needs("pyarrow")
     def test_column_of_nones_takes_later_numbers(self):
         import pyarrow
 

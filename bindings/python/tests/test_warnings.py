@@ -127,7 +127,7 @@ class WarningTest(DatabaseTest):
             pandas.read_sql(self.query, self.db)
 
     @needs("pyarrow")
-    def test_a_frame_that_is_rounded_warns(self):
+    def test_a_declared_type_rounds_a_frame_as_it_does_an_insert(self):
         import pyarrow
 
         noon = datetime.datetime(2024, 1, 31, 12)
@@ -138,8 +138,10 @@ class WarningTest(DatabaseTest):
         with self.warns():
             self.db.insert_arrow("t", pyarrow.table(exact))
         for name, value in {"n": 1.5, "d": Decimal("1.25"), "day": noon, "l": [1.5]}.items():
-            with self.warns(f'column "{name}" has a narrower type'):
+            with self.warns():
                 self.db.insert_arrow("t", pyarrow.table({name: [value, value]}))
+        last = "SELECT max(n), min(d)::TEXT, max(day)::TEXT, max(l)::TEXT FROM t WHERE rowid > 2"
+        self.assertEqual(self.db.execute(last).fetchone(), (2, "1.3", "2024-01-31", "[2]"))
 
     @needs("pyarrow")
     def test_a_table_from_a_frame_does_not_round_later_ones(self):

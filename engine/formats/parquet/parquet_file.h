@@ -56,7 +56,6 @@ struct parquet_geometry {
     uint32_t srid;             /* that those get */
     uint8_t kind;              /* enum parquet_spatial */
     bool has_foreign_crs;      /* the file states a CRS that has no SRID */
-    bool loses_system;         /* the values lack a CRS or edges other than the default */
 };
 
 enum parquet_shape { SHAPE_LEAF, SHAPE_STRUCT, SHAPE_LIST, SHAPE_MAP, SHAPE_VARIANT };

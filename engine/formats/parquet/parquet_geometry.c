@@ -175,18 +175,20 @@ static bool has_other_system(const struct parquet_geometry *geometry)
 static void settle_leaf(const struct parquet_env *env, bool is_own_file, struct parquet_node *leaf)
 {
     struct parquet_geometry *geometry = &leaf->geometry;
+    /* Plain WKB would pass for a planar geometry in the default system. */
+    const bool is_read = env->reads_geometry || (!is_own_file && !env->keeps_wkb &&
+                                                 !geometry->problem && has_other_system(geometry));
 
-    if (env->reads_geometry && (geometry->kind || geometry->problem))
-        geometry->converted_groups = UINT64_MAX;
+    if (is_read && (geometry->kind || geometry->problem)) geometry->converted_groups = UINT64_MAX;
     if (!geometry->kind && !geometry->converted_groups) return;
     leaf->has_type_order = false; /* so the minimum and maximum are ignored */
-    if (!env->reads_geometry && !is_own_file) {
-        /* It stays a BLOB, because a table would refuse an invalid value of the type GEOMETRY. */
-        geometry->loses_system = !geometry->problem && has_other_system(geometry);
-        return;
-    }
+    /* It stays a BLOB, because a table would refuse an invalid value of the type GEOMETRY. */
+    if (!is_read && !is_own_file) return;
     leaf->type.kind = KIND_BLOB;
-    if (!env->reads_geometry) geometry->problem = NULL; /* restoring needs only sdb's own entry */
+    if (!is_read) geometry->problem = NULL; /* restoring needs only sdb's own entry */
+    if (is_read && geometry->has_foreign_crs && !geometry->problem)
+        geometry->problem = "its coordinate system has no EPSG or ESRI code, and so no SRID; "
+                            "read_parquet(..., geometry = false) reads the plain WKB";
     if (geometry->kind)
         leaf->type_hint = geometry->kind == SPATIAL_GEOGRAPHY ? "GEOGRAPHY" : "GEOMETRY";
     if (!env->convert_geometry)

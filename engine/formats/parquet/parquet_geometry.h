@@ -19,7 +19,8 @@
 /*
  * Completes `geometry` in each leaf, after the schema has been read. Malformed metadata is recorded
  * in the leaves that it may concern, so that the other columns stay readable. Without
- * `reads_geometry`, only what sdb converted when it wrote the file is converted back.
+ * `reads_geometry`, a column is converted only if sdb converted it when it wrote the file, or if
+ * its CRS or edges are not the default.
  */
 SDB_MUST_USE sdb_status sdb__parquet_geometry_read(const struct parquet_env *env,
                                                    const struct thrift_field *metadata,

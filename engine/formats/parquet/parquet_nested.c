@@ -37,6 +37,7 @@ struct nested_reader {
     struct buffer metadata;           /* of the variant that is being written */
     struct arena geometry;            /* the converted value of a geometry leaf */
     double *numbers;                  /* the elements of a vector; NULL for other columns */
+    struct embedding vector;          /* its format: by the type hint, or that of the elements */
     struct leaf_cursor cursors[];
 };
 
@@ -311,8 +312,6 @@ static sdb_status read_vector(struct nested_reader *r, unsigned definition, stru
                               struct value *out)
 {
     const struct parquet_node *list = r->column, *leaf = list->children;
-    const enum embedding_format format =
-        leaf->type.width == sizeof(double) ? EMBEDDING_FLOAT64 : EMBEDDING_FLOAT32;
     uint32_t count = 0;
 
     for (bool has_more = definition >= list->item_definition; has_more;) {
@@ -331,7 +330,7 @@ static sdb_status read_vector(struct nested_reader *r, unsigned definition, stru
         if (status < SDB_OK) return status;
         has_more = status == SDB_OK && c->repetitions[c->entry] >= list->repetition;
     }
-    return sdb__embedding_write_numbers(r->numbers, count, format, texts, out);
+    return sdb__embedding_write_numbers(r->numbers, count, r->vector.format, texts, out);
 }
 
 static sdb_status read_row(struct nested_reader *r, struct arena *texts, struct value *out)
@@ -392,6 +391,9 @@ sdb_status sdb__parquet_nested_open(struct parquet_env *env, struct parquet_sour
     r->geometry.allocator = &env->allocator;
     r->active = r->cursors;
     if (column->is_vector) {
+        if (!column->type_hint || !sdb__embedding_find_type(column->type_hint, &r->vector))
+            r->vector.format = column->children->type.width == sizeof(double) ? EMBEDDING_FLOAT64
+                                                                              : EMBEDDING_FLOAT32;
         r->numbers = sdb__mem_alloc(&env->allocator, EMBEDDING_DIMENSIONS_MAX * sizeof *r->numbers);
         if (!r->numbers)
             return sdb__parquet_blame(column, sdb__parquet_env_explain(env, SDB_NOMEM));

@@ -45,6 +45,7 @@ struct parquet_env {
     uint32_t value_max;       /* bytes of a value */
     bool skips_checksums, reads_binary_as_text, reads_decimals_as_real;
     bool reads_geometry;     /* every geometry column is checked, and gets its SRID and type */
+    bool keeps_wkb;          /* no column of another program is, not even for its CRS or edges */
     /* Replaces WKB by a geometry in the arena. NULL in a build without geometries. */
     sdb_status (*convert_geometry)(struct arena *arena, uint32_t srid, struct value *v);
     sdb_status (*check)(void *context); /* polled in long loops; may be NULL */

@@ -113,6 +113,7 @@ static sdb_status choose_encoding(struct parquet_writer *w, struct chunk *c)
     static const uint8_t version_2[] = {[PHYSICAL_BOOLEAN] = ENCODING_RLE,
                                         [PHYSICAL_INT32] = ENCODING_DELTA_BINARY_PACKED,
                                         [PHYSICAL_INT64] = ENCODING_DELTA_BINARY_PACKED,
+                                        [PHYSICAL_FLOAT] = ENCODING_BYTE_STREAM_SPLIT,
                                         [PHYSICAL_DOUBLE] = ENCODING_BYTE_STREAM_SPLIT,
                                         [PHYSICAL_BYTE_ARRAY] = ENCODING_DELTA_LENGTH_BYTE_ARRAY,
                                         [PHYSICAL_FIXED] = ENCODING_PLAIN};
@@ -240,9 +241,20 @@ static sdb_status write_data_page(struct parquet_writer *w, struct chunk *c, siz
 
 /* ---- the metadata of a chunk -------------------------------------------------------------- */
 
+/* The value of a FLOAT has its 32 bits in `i`. */
+static double real_of_raw(const struct parquet_type *type, const struct value *v)
+{
+    const uint32_t bits = (uint32_t)v->i;
+    float narrow;
+
+    memcpy(&narrow, &bits, sizeof narrow);
+    return type->physical == PHYSICAL_FLOAT ? narrow : v->r;
+}
+
 static bool is_less(const struct parquet_type *type, const struct value *a, const struct value *b)
 {
-    if (!parquet_is_bytes(type)) return type->kind == KIND_REAL ? a->r < b->r : a->i < b->i;
+    if (type->kind == KIND_REAL) return real_of_raw(type, a) < real_of_raw(type, b);
+    if (!parquet_is_bytes(type)) return a->i < b->i;
     if (type->kind == KIND_DECIMAL && (a->data[0] ^ b->data[0]) & 0x80) return a->data[0] & 0x80;
     return compare_bytes(a->data, a->size, b->data, b->size) < 0;
 }
@@ -257,7 +269,8 @@ static void put_bound(struct thrift_writer *t, unsigned id, const struct parquet
         return;
     }
     /* The specification asks for the zero that includes the other. */
-    if (type->kind == KIND_REAL && v.r == 0) v.r = id == STATISTICS_MIN ? -0.0 : 0.0;
+    if (type->kind == KIND_REAL && real_of_raw(type, &v) == 0)
+        v.i = (int64_t)((uint64_t)(id == STATISTICS_MIN) << (8 * type->width - 1));
     put_u64(bytes, (uint64_t)v.i);
     sdb__thrift_put_binary(t, id, bytes, plain_size(type, &v));
 }

@@ -29,7 +29,7 @@
 #include "sql-lite-frontend/files/parquet/arrow_column.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/schema/nested_type.h"
-#include "sql-lite-frontend/types/type_vector.h"
+#include "engine/text/embedding.h"
 
 enum { BATCH_ROWS = 65536, TEXT_MOST = 1 << 30 /* bytes of text in a batch */ };
 enum { FIRST_ROWS = 16, GROWN_ROWS_MAX = 1 << 30 };
@@ -293,7 +293,7 @@ static sdb_status write_column_schema(const struct arrow_column *c, struct Arrow
     if (c->child_count) (void)snprintf(own, sizeof own, c->format == 'L' ? "+l" : "+s");
     TRY(begin_schema(out, own, c->name, c->child_count));
     out->flags = ARROW_FLAG_NULLABLE;
-    if (*c->type_hint && (c->format == 'u' || c->format == 'z'))
+    if (*c->type_hint && (c->format == 'u' || c->format == 'z' || c->vector_format))
         write_hint_metadata(c->type_hint, out);
     for (unsigned i = 0; i < c->child_count; i++)
         TRY(write_column_schema(&c->children[i], out->children[i]));
@@ -375,10 +375,12 @@ static void take_strict(struct arrow_column *c, const struct fact *fact)
     const struct strict type = type_or_shape(fact->strict);
 
     c->has_documents = strict_has_shape(fact->strict);
-    sdb__type_hint_write(type, fact->type, c->type_hint);
+    c->vector_format = fact->vector_format;
+    sdb__type_hint_write(type, fact->type, fact->vector_format, c->type_hint);
     if (type.type == STRICT_UUID || type.type == STRICT_JSON) c->format = 'u';
-    if (strict_is_vector(type)) c->format = 'z';
-    if (type.type == STRICT_DECIMAL && (!type.precision || type.precision > DECIMAL128_MOST)) {
+    if (c->vector_format) {
+        c->format = 'L';
+    } else if (type.type == STRICT_DECIMAL && (!type.precision || type.precision > DECIMAL128_MOST)) {
         if (type.precision || type.flags != DECIMAL_COMPUTED) return;
         c->format = 'g'; /* its scale depends on a value, such as a parameter */
         c->strict = type;
@@ -398,11 +400,23 @@ static char expected_format(struct strict type)
     return formats[type.type];
 }
 
+static sdb_status describe_elements(struct arrow_column *c)
+{
+    c->children = sdb__mem_zalloc(memory, 1, sizeof *c->children);
+    if (!c->children) return SDB_NOMEM;
+    c->child_count = 1;
+    c->children->format = c->vector_format == EMBEDDING_FLOAT64 ? 'g' : 'f';
+    c->children->is_declared = true;
+    c->children->name = sdb__mem_strdup(memory, "item");
+    return c->children->name ? SDB_OK : SDB_NOMEM;
+}
+
 /* Fields without names are called v1, v2 and so on. */
 static sdb_status describe_children(struct arrow_column *c)
 {
     const struct nested_type *type;
 
+    if (c->vector_format) return describe_elements(c);
     if (!strict_is_nested(c->strict)) return SDB_OK;
     type = sdb__nested_type(c->strict);
     if (!sdb__parquet_is_utf8(type->name, strlen(type->name)))

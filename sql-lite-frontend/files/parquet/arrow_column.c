@@ -10,6 +10,7 @@
 #include "engine/formats/parquet/parquet_convert.h"
 #include "sql-lite-frontend/types/nested_value.h"
 #include "sql-lite-frontend/types/type_nested.h"
+#include "sql-lite-frontend/types/type_vector.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
 __extension__ typedef __int128 int128;
@@ -30,6 +31,7 @@ void sdb__arrow_column_clear(struct arrow_column *c)
     if (c->texts.allocator) sdb__arena_done(&c->texts);
     for (unsigned i = 0; i < c->child_count; i++) sdb__arrow_column_clear(&c->children[i]);
     kept.has_documents = c->has_documents;
+    kept.vector_format = c->vector_format;
     memcpy(kept.type_hint, c->type_hint, sizeof kept.type_hint);
     *c = kept;
 }
@@ -44,7 +46,8 @@ struct buffer_sizes {
 static struct buffer_sizes buffer_sizes_for(const struct arrow_column *c, uint64_t rows)
 {
     const bool may_have_bytes = !c->format || has_bytes(c) || c->format == 'L';
-    const size_t width = c->format == 'd' || c->format == 'i' ? sizeof(int128) : sizeof(int64_t);
+    const size_t width = c->format == 'd' || c->format == 'i' ? sizeof(int128)
+                         : c->format == 'f'                   ? sizeof(float) : sizeof(int64_t);
 
     return (struct buffer_sizes){rows / 8 + 1, (has_bytes(c) ? 1 : rows + 1) * width,
                                  (may_have_bytes ? rows + 2 : 1) * sizeof *c->ends};
@@ -335,6 +338,60 @@ static sdb_status add_shaped_document(struct arrow_column *c, struct value v, ui
     return status;
 }
 
+/* ---- vectors ------------------------------------------------------------------------------ */
+
+static void set_bits(uint8_t *bits, uint64_t from, uint64_t to)
+{
+    for (; from < to && from % 8; from++) bits[from / 8] |= (uint8_t)(1u << from % 8);
+    for (; from < to && to % 8; to--) bits[(to - 1) / 8] |= (uint8_t)(1u << (to - 1) % 8);
+    memset(bits + from / 8, 0xff, (to - from) / 8);
+}
+
+static sdb_status add_elements(struct arrow_column *c, const struct embedding *vector)
+{
+    struct arrow_column *child = c->children;
+    const uint64_t first = child->length, end = first + vector->dimensions;
+
+    assert(c->child_count == 1 && (child->format == 'f' || child->format == 'g'));
+    if (end > INT32_MAX)
+        return FAIL(SDB_LIMIT, "column \"%s\" has 2^31 elements in one Arrow batch", c->name);
+    if (end > child->room) TRY(sdb__arrow_column_grow(child, first, 2 * end));
+    if (child->format == 'f' && vector->format != EMBEDDING_FLOAT64) {
+        sdb__embedding_floats(vector, 0, vector->dimensions, (float *)child->numbers + first);
+    } else {
+        for (uint32_t i = 0; i < vector->dimensions; i++) {
+            const double number = sdb__embedding_at(vector, i);
+
+            if (child->format == 'g') ((double *)child->numbers)[first + i] = number;
+            else if ((float)number == number) ((float *)child->numbers)[first + i] = (float)number;
+            else return FAIL(SDB_INVALID, "it has 64-bit elements; use vector64() or vector32()");
+        }
+    }
+    set_bits(child->there, first, end);
+    child->length = end;
+    c->size += vector->dimensions * sizeof(double); /* which limits the batch */
+    return SDB_OK;
+}
+
+static sdb_status add_embedding(struct arrow_column *c, struct value v, uint64_t row)
+{
+    struct embedding vector;
+    sdb_status status = SDB_OK;
+
+    if (v.type == VALUE_NULL) {
+        c->nulls++;
+    } else {
+        sdb__arena_reset(&c->texts);
+        status = sdb__vector_column_read(c->vector_format, v, &c->texts, &vector);
+        if (status == SDB_OK) status = sdb__embedding_check(&vector);
+        if (status == SDB_OK) status = add_elements(c, &vector);
+        c->there[row / 8] |= (uint8_t)(1u << row % 8);
+    }
+    c->ends[row + 1] = (int32_t)c->children->length;
+    if (status != SDB_INVALID) return status;
+    return sdb__status_add(status, "a value of column \"%s\" is no list of floats", c->name);
+}
+
 /* ---- adding rows -------------------------------------------------------------------------- */
 
 sdb_status sdb__arrow_column_add(struct arrow_column *c, struct value v, uint64_t row,
@@ -344,6 +401,7 @@ sdb_status sdb__arrow_column_add(struct arrow_column *c, struct value v, uint64_
                                    [VALUE_BLOB] = 'z'};
 
     if (c->has_documents) return add_shaped_document(c, v, row, is_settled);
+    if (c->vector_format) return add_embedding(c, v, row);
     if (c->child_count) return add_nested(c, v, row, is_settled);
     if (v.type == VALUE_NULL) {
         if (has_bytes(c)) c->ends[row + 1] = (int32_t)c->size;
@@ -365,13 +423,6 @@ sdb_status sdb__arrow_column_add(struct arrow_column *c, struct value v, uint64_
     if (c->format == 'g' && v.type == VALUE_INT) return put_as_real(c, row, v.i);
     c->numbers[row] = v.i; /* or the bits of a real */
     return SDB_OK;
-}
-
-static void set_bits(uint8_t *bits, uint64_t from, uint64_t to)
-{
-    for (; from < to && from % 8; from++) bits[from / 8] |= (uint8_t)(1u << from % 8);
-    for (; from < to && to % 8; to--) bits[(to - 1) / 8] |= (uint8_t)(1u << (to - 1) % 8);
-    memset(bits + from / 8, 0xff, (to - from) / 8);
 }
 
 /* The vector's slots have the layout of the column, except that Arrow's dates have 32 bits. */

@@ -17,7 +17,7 @@
 /* The buffers come from sdb__mem_default, because a batch may outlive the database. */
 struct arrow_column {
     /*
-     * Arrow's l, g, u, z, b or d; D for a date, T a time, t a timestamp, i an interval, L a list
+     * Arrow's l, g, f, u, z, b or d; D for a date, T a time, t a timestamp, i an interval, L a list
      * and S a struct; 0 until a value is not NULL.
      */
     char format;
@@ -27,6 +27,7 @@ struct arrow_column {
     bool has_nanos;
     bool has_documents;   /* the values are JSON, and `strict` is their shape */
     bool is_duration;     /* intervals are handed over as microseconds */
+    uint8_t vector_format; /* the values are vectors, which become lists of floats; or 0 */
     char *name;
     char type_hint[TYPE_HINT_SIZE];
     uint8_t *there;       /* the validity bitmap */

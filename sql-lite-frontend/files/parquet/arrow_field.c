@@ -8,6 +8,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
+#include "sql-lite-frontend/files/parquet/type_hint.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
 enum { VIEW_SIZE = 16, VIEW_INLINE_MAX = 12, DECIMAL_SIZE_MAX = 32, DAY_MILLIS = 86400000 };
@@ -141,6 +142,7 @@ sdb_status sdb__arrow_field_read_hints(struct arena *arena, const struct ArrowSc
                                        struct arrow_field *field)
 {
     const char *at = schema->metadata;
+    struct embedding vector;
 
     for (size_t left = at ? take_metadata_size(&at) : 0; left; left--) {
         size_t size = take_metadata_size(&at);
@@ -154,6 +156,10 @@ sdb_status sdb__arrow_field_read_hints(struct arena *arena, const struct ArrowSc
         }
         at += size;
     }
+    if ((field->layout == LAYOUT_LIST || field->layout == LAYOUT_FIXED_LIST) &&
+        sdb__type_hint_read_vector(field->type_hint, sdb__arrow_field_type(field->children),
+                                   &vector))
+        field->vector_format = (uint8_t)vector.format;
     for (unsigned i = 0; i < field->child_count; i++)
         TRY(sdb__arrow_field_read_hints(arena, schema->children[i], &field->children[i]));
     return SDB_OK;
@@ -403,7 +409,9 @@ static sdb_status read_value(struct arrow_reading *reading, struct arrow_cell c,
     writer_reset(&reading->json.out);
     TRY(add_container(&reading->json, c));
     *out = value_text(reading->json.out.buffer.data, reading->json.out.buffer.size);
-    return sdb__value_keep(&reading->texts, out);
+    if (!c.field->vector_format) return sdb__value_keep(&reading->texts, out);
+    return sdb__embedding_cast(&(struct embedding){.format = c.field->vector_format},
+                               &reading->texts, out);
 }
 
 /* Integers, doubles and dates need no tagged values, and those of 64 bits are not even copied. */

@@ -29,6 +29,7 @@ struct arrow_field {
     struct arrow_field *children, *dictionary;
     unsigned child_count;
     const char *type_hint; /* unchecked; NULL unless sdb__arrow_field_read_hints has found one */
+    uint8_t vector_format; /* the hint makes this list of floats a vector of that format; or 0 */
     struct strict nested; /* if the caller sets it, values have that list or struct type */
 };
 

@@ -5,7 +5,6 @@
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
 #include "sql-lite-frontend/dml/bulk_insert.h"
-#include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/files/parquet/file_nested_type.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -21,7 +20,6 @@ enum { CREATE_FLAGS = SDB_ARROW_CREATE | SDB_ARROW_CREATE_COLUMN };
 struct feeder {
     sdb_sql *sql;
     const char *table;
-    bool *has_warned;     /* by field */
     struct strict *types; /* by field; STRICT_NONE if SQL has none for it */
     struct ArrowArrayStream *stream;
     struct ArrowSchema schema;
@@ -58,17 +56,6 @@ static sdb_status next_batch(struct feeder *f)
                                 : SDB_OK;
 }
 
-static void warn_of_field(struct feeder *f, unsigned field, const char *problem)
-{
-    const char *name = f->root.children[field].name;
-    sdb_import_options options = {.name = f->table};
-
-    if (f->has_warned[field]) return;
-    f->has_warned[field] = true;
-    sdb__file_route_notices(f->sql, &options);
-    IMPORT_WARN(&options, "column %s %s", EXCERPT(name, strlen(name)), problem);
-}
-
 /* As text in a column without a type, decimals would not compare as numbers. */
 static sdb_status decimals_to_reals(struct feeder *f, unsigned field, struct selection rows)
 {
@@ -81,8 +68,10 @@ static sdb_status decimals_to_reals(struct feeder *f, unsigned field, struct sel
 
         if (!size) continue;
         while (size > DBL_DIG && v->data[size - 1] == '0') size--;
-        if (size <= DBL_DIG + 1) *v = sdb__value_number(v);
-        else warn_of_field(f, field, "has no type, so decimals of over 15 digits are text");
+        if (size > DBL_DIG + 1)
+            return FAIL(SDB_CONSTRAINT, "cannot store a decimal of over 15 digits as a number in a "
+                        "column without a type; make the column DECIMAL with ALTER TABLE");
+        *v = sdb__value_number(v);
     }
     f->vectors[field] = (struct vector){.type = VECTOR_MIXED, .values = values};
     return SDB_OK;
@@ -110,7 +99,10 @@ static sdb_status find_rounded_value(struct feeder *f, unsigned field, const str
     return *out ? SDB_OK : status;
 }
 
-/* The type of a column may have come from an earlier stream, with only NULLs or fewer digits. */
+/*
+ * The type of a column may have come from an earlier stream, with only NULLs or fewer digits. Only
+ * a type that the user has declared rounds, as it does for INSERT.
+ */
 static sdb_status fit_to_column(struct feeder *f, unsigned field, unsigned count)
 {
     const struct selection rows = {sdb__vector_all, count};
@@ -126,16 +118,12 @@ static sdb_status fit_to_column(struct feeder *f, unsigned field, unsigned count
     target = &table->columns[column];
     if (flat && flat->kind == KIND_DECIMAL && target->strict.type == STRICT_ANY)
         return decimals_to_reals(f, field, rows);
-    if (target->policy == POLICY_ROUND && !f->has_warned[field] &&
+    if (target->policy == POLICY_ROUND && strstr(table->text, INFERRED_TYPES_COMMENT) &&
         sdb__type_may_round(f->types[field], target->strict))
         TRY(find_rounded_value(f, field, target, rows, &is_rounded));
     if (!is_rounded) return SDB_OK;
-    if (!strict_is_nested(target->strict) && strstr(table->text, INFERRED_TYPES_COMMENT))
-        return FAIL(SDB_CONSTRAINT, "cannot store a value without rounding it to %s, the type of "
-                    "the first data; widen the column with ALTER TABLE, or round the values",
-                    target->type);
-    warn_of_field(f, field, "has a narrower type, so values are rounded");
-    return SDB_OK;
+    return FAIL(SDB_CONSTRAINT, "cannot store a value without rounding it to %s, the type of the "
+                "first data; widen the column with ALTER TABLE, or round the values", target->type);
 }
 
 static sdb_status next_vectors(void *context, const struct vector **out_columns,
@@ -219,10 +207,8 @@ static sdb_status insert_stream(sdb_sql *sql, struct feeder *f, const char *tabl
     names = sdb__arena_alloc(&f->arena, count * sizeof *names);
     f->buffers = sdb__arena_alloc(&f->arena, count * sizeof *f->buffers);
     f->vectors = sdb__arena_alloc(&f->arena, count * sizeof *f->vectors);
-    f->has_warned = sdb__arena_alloc(&f->arena, count * sizeof *f->has_warned);
     f->types = sdb__arena_alloc(&f->arena, count * sizeof *f->types);
-    if (!names || !f->buffers || !f->vectors || !f->has_warned || !f->types) return SDB_NOMEM;
-    memset(f->has_warned, 0, count * sizeof *f->has_warned);
+    if (!names || !f->buffers || !f->vectors || !f->types) return SDB_NOMEM;
     for (unsigned i = 0; i < count; i++) {
         sdb_status status;
 

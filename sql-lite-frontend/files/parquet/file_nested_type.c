@@ -90,7 +90,8 @@ void sdb__arrow_declare(struct sql_text *text, struct arena *owner, const struct
     sdb__parquet_type_name(flat, buffer);
     if (values->layout == LAYOUT_NULL) {
         type = empty_type;
-    } else if (flat && sdb__type_hint_read(field->type_hint, flat, &(struct strict){0})) {
+    } else if (field->vector_format ||
+               (flat && sdb__type_hint_read(field->type_hint, flat, &(struct strict){0}))) {
         type = field->type_hint;
     } else if (!flat && out_nested && text->status == SDB_OK) {
         const sdb_status status = sdb__arrow_sql_type(owner, field, out_nested);

@@ -2,15 +2,10 @@
 /* geometry_export.c: see geometry_export.h. */
 #include "sql-lite-frontend/files/parquet/geometry_export.h"
 
-#include <sdb/hook.h>
-#include <stdio.h>
-
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_crs.h"
 #include "sql-lite-frontend/types/typing.h"
-
-enum { GEOMETRY_WARNING_SIZE = 400 };
 
 bool sdb__geometry_is_exported(const struct fact *column)
 {
@@ -47,26 +42,9 @@ static sdb_status export_geometry(struct geometry_column *c, struct parquet_geom
     return SDB_OK;
 }
 
-/* The current error says why the column does not fit its standard type. */
-static void keep_binary(sdb_sql *sql, struct geometry_column *c, struct parquet_field *field)
-{
-    const struct parquet_geometry_field before = field->geometry;
-    char warning[GEOMETRY_WARNING_SIZE];
-
-    (void)snprintf(warning, sizeof warning, "column \"%.60s\" is written as plain binary, and not "
-                   "as Parquet's %s: %.160s%s", field->name,
-                   before.kind == SPATIAL_GEOGRAPHY ? "GEOGRAPHY" : "GEOMETRY", sdb_errmsg(),
-                   before.converted_groups ? "; its first rows are ISO WKB, which only sdb restores"
-                                           : "");
-    sdb_sql_warn(sql, warning);
-    *c = (struct geometry_column){0};
-    field->geometry = (struct parquet_geometry_field){.converted_groups = before.converted_groups,
-                                                      .original_srid = before.original_srid};
-}
-
-sdb_status sdb__geometry_export_add(sdb_sql *sql, struct geometry_column *c,
-                                    struct parquet_field *field, uint64_t group,
-                                    struct arena *scratch, struct value *values, size_t count)
+sdb_status sdb__geometry_export_add(struct geometry_column *c, struct parquet_field *field,
+                                    uint64_t group, struct arena *scratch, struct value *values,
+                                    size_t count)
 {
     struct value *converted;
     bool differs = false;
@@ -80,10 +58,11 @@ sdb_status sdb__geometry_export_add(sdb_sql *sql, struct geometry_column *c,
 
         *v = values[i];
         status = export_geometry(c, &field->geometry, scratch, v);
-        if (status == SDB_INVALID || status == SDB_LIMIT) {
-            keep_binary(sql, c, field);
-            return SDB_OK;
-        }
+        if (status == SDB_INVALID || status == SDB_LIMIT)
+            return sdb__status_add(status, "column \"%.60s\" cannot be Parquet's %s, but it can be "
+                                   "plain binary without the option geometry", field->name,
+                                   field->geometry.kind == SPATIAL_GEOGRAPHY ? "GEOGRAPHY"
+                                                                             : "GEOMETRY");
         TRY(status);
         differs = differs || compare_bytes(v->data, v->size, values[i].data, values[i].size);
     }
@@ -94,21 +73,12 @@ sdb_status sdb__geometry_export_add(sdb_sql *sql, struct geometry_column *c,
     return SDB_OK;
 }
 
-sdb_status sdb__geometry_export_finish(sdb_sql *sql, const struct geometry_column *c,
-                                       struct parquet_field *field, struct arena *arena)
+sdb_status sdb__geometry_export_finish(const struct geometry_column *c, struct parquet_field *field,
+                                       struct arena *arena)
 {
     const uint32_t srid = c->srid ? c->srid : c->default_srid;
-    char warning[GEOMETRY_WARNING_SIZE];
 
     field->geometry.srid = srid;
     if (!c->codec || !srid || srid == PARQUET_SRID_DEFAULT) return SDB_OK;
-    TRY(c->codec->projjson(arena, srid, &field->geometry.projjson));
-    if (field->geometry.projjson && !field->geometry.has_m) return SDB_OK;
-    (void)snprintf(warning, sizeof warning, "column \"%.60s\" has SRID %u, but other programs may "
-                   "take it for 4326: its coordinate system is not written as GeoParquet, "
-                   "because %s", field->name, (unsigned)srid,
-                   field->geometry.has_m ? "that has no M coordinates"
-                                         : "PROJ is missing or lacks the code");
-    sdb_sql_warn(sql, warning);
-    return SDB_OK;
+    return c->codec->projjson(arena, srid, &field->geometry.projjson);
 }

@@ -3,8 +3,7 @@
  * geometry_export.h: writes a result column as Parquet's GEOMETRY or GEOGRAPHY.
  *
  * Those types hold valid WKB in one coordinate system, but a column of sdb may hold any bytes. Such
- * a column becomes plain binary, with a warning, as does one that could not be read back with the
- * same bytes. This can happen in any row group: the footer records which ones were converted.
+ * a column is refused, as is one that could not be read back with the same bytes.
  */
 #ifndef SDB_SQL_FILES_PARQUET_GEOMETRY_EXPORT_H
 #define SDB_SQL_FILES_PARQUET_GEOMETRY_EXPORT_H
@@ -27,13 +26,13 @@ struct geometry_column {
 bool sdb__geometry_is_exported(const struct fact *column);
 void sdb__geometry_export_begin(const struct fact *column, struct parquet_field *field,
                                 struct geometry_column *out);
-/* Replaces the values of row group `group` by ISO WKB in `scratch`, unless the column is binary. */
-SDB_MUST_USE sdb_status sdb__geometry_export_add(sdb_sql *sql, struct geometry_column *c,
+/* Replaces the values of row group `group` by ISO WKB in `scratch`. SDB_INVALID, SDB_LIMIT. */
+SDB_MUST_USE sdb_status sdb__geometry_export_add(struct geometry_column *c,
                                                  struct parquet_field *field, uint64_t group,
                                                  struct arena *scratch, struct value *values,
                                                  size_t count);
 /* Completes the field for the footer, with text in `arena`. */
-SDB_MUST_USE sdb_status sdb__geometry_export_finish(sdb_sql *sql, const struct geometry_column *c,
+SDB_MUST_USE sdb_status sdb__geometry_export_finish(const struct geometry_column *c,
                                                     struct parquet_field *field,
                                                     struct arena *arena);
 

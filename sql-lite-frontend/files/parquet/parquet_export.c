@@ -89,6 +89,7 @@ static struct parquet_type type_of(const struct arrow_column *c, struct strict t
     case 'b': return (struct parquet_type){PHYSICAL_BOOLEAN, KIND_BOOLEAN, 0, 0, 0};
     case 'l': return (struct parquet_type){PHYSICAL_INT64, KIND_INTEGER, 0, 0, 8};
     case 'g': return (struct parquet_type){PHYSICAL_DOUBLE, KIND_REAL, 0, 0, 8};
+    case 'f': return (struct parquet_type){PHYSICAL_FLOAT, KIND_REAL, 0, 0, 4};
     case 'D': return (struct parquet_type){PHYSICAL_INT32, KIND_DATE, 0, 0, 4};
     case 't':
         return (struct parquet_type){PHYSICAL_INT64, KIND_TIMESTAMP, 0, c->has_nanos ? 9 : 6, 8};
@@ -135,6 +136,25 @@ static void write_hint_key(struct text_writer *out, const char *name,
     sdb__write_terminated(out, name, is_element ? 0 : strlen(name));
 }
 
+/* `hint` is NULL, or fits the column. */
+static sdb_status describe_leaf(struct exporter *e, const struct arrow_column *c, const char *name,
+                                struct parquet_type type, const char *hint,
+                                const struct parquet_parent *parent)
+{
+    struct parquet_field leaf = {name, type, c->strict.type == STRICT_TIMESTAMPTZ,
+                                 .parent = parent};
+    struct text_writer key = {.arena = &e->arena};
+
+    if (hint) {
+        write_hint_key(&key, name, parent);
+        if (key.failed) return SDB_NOMEM;
+        leaf.hint_key = (const char *)key.buffer.data;
+        leaf.type_hint = hint;
+    }
+    e->writer.field_count++;
+    return sdb__buffer_append(e->arena.allocator, &e->fields, &leaf, sizeof leaf);
+}
+
 static sdb_status describe_leaves(struct exporter *e, const struct arrow_column *c,
                                   struct strict type, const struct parquet_parent *parent)
 {
@@ -142,22 +162,17 @@ static sdb_status describe_leaves(struct exporter *e, const struct arrow_column 
     const char *name = parent && parent->is_repeated ? "element" : c->name;
 
     if (!c->child_count) {
-        struct parquet_field leaf = {name, type_of(c, type), c->strict.type == STRICT_TIMESTAMPTZ,
-                                     .parent = parent};
-        struct text_writer key = {.arena = &e->arena};
+        const struct parquet_type stored = type_of(c, type);
+        const bool has_hint = sdb__type_hint_read(c->type_hint, &stored, &type);
 
-        if (sdb__type_hint_read(c->type_hint, &leaf.type, &type)) {
-            write_hint_key(&key, name, parent);
-            if (key.failed) return SDB_NOMEM;
-            leaf.hint_key = (const char *)key.buffer.data;
-            leaf.type_hint = c->type_hint;
-        }
-        e->writer.field_count++;
-        return sdb__buffer_append(e->arena.allocator, &e->fields, &leaf, sizeof leaf);
+        return describe_leaf(e, c, name, stored, has_hint ? c->type_hint : NULL, parent);
     }
     TRY(enter_group(e, (struct parquet_parent){name, .child_count = c->child_count,
-                                               .is_list = type.type == STRICT_LIST}, &parent));
-    if (type.type == STRICT_LIST) TRY(enter_group(e, items, &parent));
+                                               .is_list = c->format == 'L'}, &parent));
+    if (c->format == 'L') TRY(enter_group(e, items, &parent));
+    if (c->vector_format)
+        return describe_leaf(e, c, "element", type_of(c->children, type),
+                             *c->type_hint ? c->type_hint : NULL, parent);
     for (unsigned i = 0; i < c->child_count; i++)
         TRY(describe_leaves(e, &c->children[i], sdb__nested_type(type)->fields[i].type, parent));
     return SDB_OK;
@@ -251,6 +266,7 @@ static sdb_status to_wide(const struct parquet_field *field, const struct ArrowA
 
 static int64_t number_at(const struct parquet_type *type, const void *data, size_t row)
 {
+    if (type->physical == PHYSICAL_FLOAT) return get_u32((const uint8_t *)data + 4 * row);
     switch (type->kind) {
     case KIND_BOOLEAN: return ((const uint8_t *)data)[row / 8] >> row % 8 & 1;
     case KIND_DATE: return ((const int32_t *)data)[row];
@@ -300,8 +316,8 @@ static sdb_status write_column(struct exporter *e, struct parquet_field *field,
     }
     check_decimal_hint(field, values, count);
     sdb__arena_reset(&e->wkb);
-    TRY(sdb__geometry_export_add(e->stmt->sql, &e->geometries[e->writer.next_field], field,
-                                 e->writer.group_count, &e->wkb, values, count));
+    TRY(sdb__geometry_export_add(&e->geometries[e->writer.next_field], field, e->writer.group_count,
+                                 &e->wkb, values, count));
     if (!field->parent) return sdb__parquet_writer_add(&e->writer, rows, validity, values, count);
     TRY(sdb__arrow_levels(e->arena.allocator, path, &e->levels));
     return sdb__parquet_writer_add_nested(&e->writer, (size_t)path->arrays[0]->length,
@@ -331,7 +347,7 @@ static sdb_status write_footer(struct exporter *e)
     struct parquet_field *fields = (void *)e->fields.data;
 
     for (unsigned i = 0; i < e->writer.field_count; i++)
-        TRY(sdb__geometry_export_finish(e->stmt->sql, &e->geometries[i], &fields[i], &e->arena));
+        TRY(sdb__geometry_export_finish(&e->geometries[i], &fields[i], &e->arena));
     return sdb__parquet_writer_finish(&e->writer);
 }
 

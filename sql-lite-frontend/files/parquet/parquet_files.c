@@ -143,10 +143,17 @@ static bool is_named_by_option(const struct parquet_call *call, const char *opti
     return false;
 }
 
+static bool has_vector_hint(const struct parquet_node *list)
+{
+    return sdb__type_hint_read_vector(list->children->type_hint, &list->children->type,
+                                      &(struct embedding){0});
+}
+
 static bool is_read_as_vector(const struct parquet_call *call, const struct parquet_node *node)
 {
     return node->shape == SHAPE_LIST && node->children->shape == SHAPE_LEAF &&
-           node->children->type.kind == KIND_REAL && is_named_by_option(call, "vector", node);
+           node->children->type.kind == KIND_REAL &&
+           (has_vector_hint(node) || is_named_by_option(call, "vector", node));
 }
 
 static sdb_status type_file_column(struct arena *arena, const struct parquet_call *call,
@@ -158,6 +165,10 @@ static sdb_status type_file_column(struct arena *arena, const struct parquet_cal
         TRY(sdb__parquet_nested_type(arena, node, false, &column->type));
         node->quotes_json |= strict_is_nested(column->type);
         return sdb__parquet_nested_type(arena, node, true, &column->hinted);
+    }
+    if (node->is_vector && has_vector_hint(node)) {
+        node->type_hint = node->children->type_hint;
+        column->hinted = strict_of(STRICT_BLOB);
     }
     if (node->shape != SHAPE_LEAF) return SDB_OK;
     if (node->has_null_type) column->type = strict_of(STRICT_ANY);

@@ -75,32 +75,6 @@ static sdb_status read_options(const struct instance *instance, struct parquet_c
     return SDB_OK;
 }
 
-/* One warning stands for all files and columns. */
-static void warn_of_lost_system(sdb_sql *sql, const struct parquet_call *call,
-                                const struct file_set *set)
-{
-    char warning[400];
-
-    for (const struct set_file *f = set->files; f < set->files + set->file_count; f++) {
-        for (uint32_t i = 0; i < f->footer.leaf_count; i++) {
-            const struct parquet_node *leaf = f->footer.leaves[i];
-
-            if (leaf->geometry.loses_system && !call->has_geometry_option)
-                (void)snprintf(warning, sizeof warning, "%.200s: the values of \"%.60s\" are read "
-                               "without their coordinate system or spherical edges; the option "
-                               "geometry (--geometry) keeps them", f->path, leaf->name);
-            else if (call->geometry && leaf->geometry.has_foreign_crs && !leaf->geometry.problem)
-                (void)snprintf(warning, sizeof warning, "%.200s: the coordinate system of "
-                               "\"%.60s\" has no EPSG or ESRI code, so its values have SRID 0",
-                               f->path, leaf->name);
-            else
-                continue;
-            sdb_sql_warn(sql, warning);
-            return;
-        }
-    }
-}
-
 static sdb_status describe(struct instance *instance, struct parquet_table *table)
 {
     const bool may_wait = sdb_s3_is_url(table->call.path);
@@ -112,7 +86,6 @@ static sdb_status describe(struct instance *instance, struct parquet_table *tabl
     status = sdb__parquet_table_files(instance, may_wait ? &preparation : NULL, &set);
     if (status == SDB_OK) {
         for (size_t i = 0; i < set.file_count; i++) table->rows += set.files[i].footer.rows;
-        warn_of_lost_system(instance->sql, &table->call, &set);
         table->declaration = sdb__mem_strdup(instance->allocator, set.declaration);
         status = table->declaration ? sdb__file_declare(instance, set.declaration) : SDB_NOMEM;
     }

@@ -82,6 +82,7 @@ sdb_status sdb__parquet_table_files(const struct instance *instance, struct run 
     out->env.value_max = sql->limits[SDB_LIMIT_VALUE_BYTES];
     out->env.convert_geometry = codec ? codec->from_iso : NULL;
     out->env.reads_geometry = table->call.geometry;
+    out->env.keeps_wkb = table->call.has_geometry_option && !table->call.geometry;
     out->env.check = run ? check_run : NULL;
     out->env.context = out;
     TRY(sdb__file_set_open(out, &table->call));

@@ -16,8 +16,10 @@ static bool is_stored_as_string(struct strict type)
     return !type.precision || type.precision > STRICT_PRECISION_PORTABLE;
 }
 
-void sdb__type_hint_write(struct strict type, const char *declared, char out[TYPE_HINT_SIZE])
+void sdb__type_hint_write(struct strict type, const char *declared, unsigned vector_format,
+                          char out[TYPE_HINT_SIZE])
 {
+    struct embedding vector;
     char buffer[STRICT_NAME_MAX];
     const char *name = "";
 
@@ -25,9 +27,10 @@ void sdb__type_hint_write(struct strict type, const char *declared, char out[TYP
         name = "GEOGRAPHY";
     else if (declared && ascii_ncasecmp(declared, "geometry", strlen("geometry")) == 0)
         name = "GEOMETRY";
-    else if (declared && strict_is_vector(type) && strlen(declared) < TYPE_HINT_SIZE)
+    else if (declared && strict_is_vector(type) && strlen(declared) < TYPE_HINT_SIZE &&
+             sdb__embedding_find_type(declared, &vector) && vector.format == vector_format)
         name = declared;
-    else if (is_stored_as_string(type) && !(type.flags & TYPE_UNCERTAIN))
+    else if (!vector_format && is_stored_as_string(type) && !(type.flags & TYPE_UNCERTAIN))
         name = sdb__strict_name(type, buffer);
     (void)snprintf(out, TYPE_HINT_SIZE, "%s", name);
 }
@@ -51,4 +54,10 @@ bool sdb__type_hint_read(const char *hint, const struct parquet_type *stored, st
     }
     if (fits) *out = type;
     return fits;
+}
+
+bool sdb__type_hint_read_vector(const char *hint, const struct parquet_type *element,
+                                struct embedding *out)
+{
+    return hint && element && element->kind == KIND_REAL && sdb__embedding_find_type(hint, out);
 }

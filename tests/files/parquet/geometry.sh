@@ -26,20 +26,18 @@ is_unchanged() { # what
     run "$sdb" t.sdb "SELECT quote(g) FROM 'f.parquet'"
     is "$out$err" "$stored" "$1 comes back unchanged"
 }
-exports() { # the type of g, its rows, a pattern for the warning, what
+refuses() { # the type of g, its rows, a pattern for the cause, what
     fill "$1" "$2"
     run "$sdb" t.sdb "COPY t TO 'f.parquet' (GEOMETRY)"
-    like "$status:$err" "0:$3" "$4: the export succeeds"
+    like "$status:$err" "1:$3" "$4: the export is refused"
+    "$sdb" t.sdb "COPY t TO 'f.parquet'"
 }
-round_trips() { # the type of g, its rows, what, a pattern for a warning
-    exports "$1" "$2" "${4-}" "$3"
+round_trips() { # the type of g, its rows, what
+    fill "$1" "$2"
+    run "$sdb" t.sdb "COPY t TO 'f.parquet' (GEOMETRY)"
+    is "$status:$err" 0: "$3: the export succeeds"
     is_unchanged "$3"
 }
-
-has_proj=true without_proj=
-if ! "$sdb" :memory: "SELECT ST_Transform(ST_Point(0, 51, 4326), 27700)" >/dev/null 2>&1; then
-    has_proj=false without_proj="*PROJ is missing*"
-fi
 
 shapes="(NULL)"
 for wkt in "POINT(1 2)" "POINT EMPTY" "POINT Z(1 2 3)" "LINESTRING(0 0,1 1)" "POLYGON EMPTY" \
@@ -49,41 +47,33 @@ for wkt in "POINT(1 2)" "POINT EMPTY" "POINT Z(1 2 3)" "LINESTRING(0 0,1 1)" "PO
     shapes="$shapes, (ST_GeomFromText('$wkt', SRID))"
 done
 for srid in 0 4326 3857 102003 999999; do
-    warning=
-    if [ $srid = 999999 ] || { [ $srid != 0 ] && [ $srid != 4326 ] && ! $has_proj; }; then
-        warning="*SRID $srid*PROJ is missing or lacks the code"
-    fi
-    round_trips geometry "$(echo "$shapes" | sed "s/SRID/$srid/g")" "each shape with SRID $srid" \
-        "$warning"
+    round_trips geometry "$(echo "$shapes" | sed "s/SRID/$srid/g")" "each shape with SRID $srid"
     is_form standard "and is GeoParquet"
 done
-exports geometry "('SRID=27700;POINT M(1 2 3)'::geometry),
-    ('SRID=27700;LINESTRING ZM(1 2 3 4,5 6 7 8)'::geometry)" "*SRID 27700*no M coordinates" "M"
-is "$(echo "$err" | grep -c warning)" 1 "with one warning"
-is_unchanged "M"
+round_trips geometry "('SRID=27700;POINT M(1 2 3)'::geometry),
+    ('SRID=27700;LINESTRING ZM(1 2 3 4,5 6 7 8)'::geometry)" "M"
 round_trips geometry "('SRID=4326;POINT M(1 2 3)'::geometry)" "M with the default CRS"
 for srid in 0 4326; do
     round_trips geography "(ST_Point(2, 48, $srid))" "a geography with SRID $srid"
     gives "SELECT round(ST_Distance(g, 'POINT(2 47)') / 1000) FROM 'f.parquet'" 111.0 "in metres"
 done
-round_trips "geometry(Point, 3857)" "(ST_Point(1, 2))" "a value without its column's SRID" \
-    "$without_proj"
+round_trips "geometry(Point, 3857)" "(ST_Point(1, 2))" "a value without its column's SRID"
 ok "but the file has the column's" grep -aq 3857 f.parquet
 round_trips geometry "('POINT(1 2)')" "text"
 
-exports geometry "(ST_Point(1, 2, 4326)), (ST_Point(1, 2, 3857))" \
+refuses geometry "(ST_Point(1, 2, 4326)), (ST_Point(1, 2, 3857))" \
     "*plain binary*SRIDs 4326 and 3857*" "mixed SRIDs"
 is_unchanged "a column of mixed SRIDs"
 is_form binary "and is plain binary"
-exports geometry "(ST_Point(1, 2, 4326)), (x'0001E6100000')" "*plain binary*invalid WKB*" "no WKB"
+refuses geometry "(ST_Point(1, 2, 4326)), (x'0001E6100000')" "*plain binary*invalid WKB*" "no WKB"
 is_unchanged "a column of other bytes"
-exports geography "(ST_Point(1, 200))" "*plain binary*GEOGRAPHY*latitude*" "off the globe"
+refuses geography "(ST_Point(1, 200))" "*GEOGRAPHY*plain binary*latitude*" "off the globe"
 is_unchanged "a position off the globe"
-exports geography "(ST_Point(1, 2)), (ST_Point(1, 2, 4326))" "*plain binary*SRIDs 0 and 4326*" \
+refuses geography "(ST_Point(1, 2)), (ST_Point(1, 2, 4326))" "*plain binary*SRIDs 0 and 4326*" \
     "a geography with and without its SRID"
 is_unchanged "such a geography"
 for form in "ST_AsBinary(ST_Point(1, 2), 'XDR')" "ST_AsBinary('POINT Z(1 2 3)')"; do
-    exports geometry "($form)" "*plain binary*little-endian EWKB*" "$form"
+    refuses geometry "($form)" "*plain binary*little-endian EWKB*" "$form"
     is_unchanged "$form"
 done
 
@@ -93,9 +83,7 @@ for late in "ST_Point(1, 2, 3857)" "ST_Point(1, 2)" "x''" "ST_Point(1, 95, 4326)
     "ST_AsBinary($z)" "'POINT(1 2)'::BLOB"; do
     fill geography "(ST_Point(1, 2, 4326)), (NULL), ($z), ($late), (ST_Point(3, 4, 4326))"
     in_groups
-    like "$status:$err" "0:*plain binary*first rows are ISO WKB*" "$late in a later row group"
-    is_form binary "makes the column plain binary"
-    is_unchanged "and it"
+    like "$status:$err" "1:*column*plain binary*" "$late in a later row group is refused"
 done
 is_plain() { # what
     is "$status:$err:$(grep -ac -e sdb:converted -e '"encoding":"WKB"' f.parquet)" 0::0 \
@@ -114,7 +102,7 @@ is_form standard "the shell's export has the option"
 gives "COPY t TO 'f.csv' (GEOMETRY)" "*GEOMETRY applies only to Parquet*" "COPY refuses it for CSV"
 run "$sdb" export t.sdb f.csv --table t --geometry
 like "$status:$err" "2:*--geometry*only to parquet*" "and so does sdb export"
-fill geometry "(ST_Point(1, 2, 4326)), (x'')"
+fill geometry "(ST_Point(1, 2, 4326))"
 in_groups
 LC_ALL=C sed 's/\[\[0,4326,1]]/[[7,4326,1]]/' f.parquet >damaged.parquet
 gives "SELECT g FROM 'damaged.parquet'" "*sdb:converted_geometry*damaged*" \
@@ -159,8 +147,8 @@ gives "SELECT ST_AsEWKT(g) FROM $(read_sample geoparquet)" "SRID=4326;POINT(1 2)
 gives "SELECT ST_SRID(a), ST_SRID(b), ST_SRID(c), ST_SRID(d), ST_SRID(e), ST_SRID(f), ST_SRID(n)
     FROM $(read_sample geometry_systems)" "3857|27700|2154|102003|4269|32631|0" \
     "each form of a CRS gives its SRID"
-gives "SELECT ST_SRID(g) FROM $(read_sample geometry_foreign_crs)" "0*no EPSG or ESRI code*" \
-    "a CRS without a code is SRID 0, with a warning"
+gives "SELECT ST_SRID(g) FROM $(read_sample geometry_foreign_crs)" "sdb:*no EPSG or ESRI code*" \
+    "a CRS without a code is refused"
 gives "SELECT g FROM $(read_sample geometry_bad_wkb)" '*column "g"*invalid WKB*' \
     "invalid WKB is refused"
 gives "SELECT g FROM $(read_sample geometry_bad_metadata)" '*column "g"*"geo" is not valid JSON*' \
@@ -176,24 +164,24 @@ gives "SELECT sum(length(g)) FROM $(read_sample geometry_skewed)" 4000042975 \
 for name in geoparquet geometry_bad_metadata; do
     gives "SELECT hex(g) FROM read_parquet('$corpus/$name')" $point "by default, $name is its bytes"
 done
-imports() { # a sample, a query of the table v, a pattern for WARNINGS:RESULT, what, flags
+imports() { # a sample, a query of the table v, a pattern for STATUS:RESULT, what, flags
     name=$1 query=$2 pattern=$3 what=$4
     shift 4
     rm -f v.sdb
     run "$sdb" import v.sdb "$corpus/$name" --format parquet --table v "$@"
-    like "$(echo "$err" | grep -c 'coordinate system'):$("$sdb" v.sdb "$query" 2>&1)" "$pattern" \
-        "$what"
+    like "$status:$("$sdb" v.sdb "$query" 2>&1)" "$pattern" "$what"
 }
 imports geometry_bad_wkb "SELECT type, (SELECT count(g) > 0 FROM v) FROM pragma_table_info('v')" \
     "0:BLOB|1" "invalid WKB is imported as a blob"
-imports geometry_systems "SELECT ST_SRID(a) FROM v" 1:0 "an import warns once of a lost CRS"
-imports geometry_foreign_crs "SELECT ST_SRID(g) FROM v" 1:0 "and of a CRS without a code" --geometry
+gives "SELECT ST_SRID(a) FROM read_parquet('$corpus/geometry_systems')" 3857 \
+    "another CRS is kept by default"
+run "$sdb" import w.sdb "$corpus/geometry_foreign_crs" --format parquet --table v
+like "$status:$err" "1:*no EPSG or ESRI code*geometry = false*" \
+    "an import refuses one without a code"
 imports geoparquet "SELECT type, (SELECT ST_SRID(g) FROM v) FROM pragma_table_info('v')" \
     "0:GEOMETRY|4326" "--geometry gives the type and SRID" --geometry
-gives "SELECT ST_SRID(a) FROM read_parquet('$corpus/geometry_systems')" "0*option geometry*" \
-    "the warning names the option"
 gives "SELECT ST_SRID(a) FROM read_parquet('$corpus/geometry_systems', geometry = false)" 0 \
-    "which can also silence it"
+    "geometry = false reads plain WKB"
 gives "CREATE TABLE w(g); COPY w FROM '$corpus/geoparquet' (FORMAT parquet);
     COPY w FROM '$corpus/geoparquet' (FORMAT parquet, GEOMETRY);
     SELECT ST_SRID(g) FROM w" "0 4326" "COPY FROM has the option"
