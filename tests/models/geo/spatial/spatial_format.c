@@ -106,8 +106,8 @@ START_TEST(format_1_can_be_read_and_changed)
     GIVES("PRAGMA integrity_check", "ok");
     GIVES("SELECT * FROM r WHERE x1 >= 0 ORDER BY id",
           "-5|-2147483648|3|low;1099511627776|3|9|2.5");
-    GIVES("SELECT id FROM t INDEXED BY i ORDER BY ST_Distance(g, 'POINT(-99 0)') LIMIT 3",
-          "0;100;-1");
+    GIVES("SELECT id FROM t INDEXED BY i ORDER BY ST_Distance(g, 'POINT(-99 0)') NULLS FIRST "
+          "LIMIT 3", "0;100;-1");
     GIVES("SELECT id FROM t INDEXED BY q WHERE id < 4 AND ST_Intersects(g, 'POINT(0.2 -2)')", "2");
     GIVES("DELETE FROM t WHERE id % 2; UPDATE r SET x1 = 99; PRAGMA integrity_check", "ok");
     sdb_sql_close(sql);

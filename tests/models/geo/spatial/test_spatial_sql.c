@@ -99,7 +99,7 @@ static void compare_nearest(uint64_t *random)
     const char *call = format(forms[random_below(random, sizeof forms / sizeof *forms)],
                               format(random_below(random, 2) ? "g, %s" : "%s, g", other));
     const char *where = random_below(random, 3) ? "" : "WHERE id % 3";
-    const char *nulls = random_below(random, 2) ? "NULLS LAST" : "";
+    const char *nulls = random_below(random, 2) ? "NULLS FIRST" : "";
     bool has_tiebreak = random_below(random, 2);
 
     expect_same(has_tiebreak ? format("id, %s", call) : call,
@@ -202,7 +202,7 @@ START_TEST(keys_may_be_expressions_and_indexes_partial)
        "INSERT INTO t VALUES (1, 0, 0, 1), (2, 1, 1, 0), (3, 2, 2, 1), (4, NULL, 2, 1);"
        "UPDATE t SET open = id > 1");
     GIVES("SELECT id FROM t INDEXED BY i WHERE open "
-          "ORDER BY ST_Distance(ST_Point(x, y), 'POINT(9 9)') LIMIT 9", "4;3;2");
+          "ORDER BY ST_Distance(ST_Point(x, y), 'POINT(9 9)') NULLS FIRST LIMIT 9", "4;3;2");
     GIVES("PRAGMA integrity_check", "ok");
 }
 END_TEST
