@@ -167,7 +167,7 @@ static void check_choice(struct portability *c, const struct expr *x)
         if (sdb__choice_returns(x, position++) && is_foreign(i->expr)) typed = i->expr;
     if (typed && x->right) check_branches(c, typed, x->right);
     if (sdb__expr_calls(x, " min max nullif ")) check_keys(c, x->list.first, "a comparison");
-    if (sdb__expr_calls(x, " nullif "))
+    if (x->list.first && sdb__expr_calls(x, " nullif "))
         check_comparison(c, x->list.first->expr, x->list.last->expr, OP_EQ);
     position = 0;
     for (const struct item *i = x->list.first; i; i = i->next) {

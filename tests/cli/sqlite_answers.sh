@@ -14,8 +14,10 @@ CREATE TABLE t(id INTEGER PRIMARY KEY, price DECIMAL(8, 2) CHECK(price BETWEEN 0
     doc JSON, list INTEGER[]) STRICT;
 CREATE INDEX by_price ON t(price) WHERE price > 50;
 INSERT INTO t VALUES
-    (1, 9.5, 9.5, true, '2024-01-31', '2024-01-31', '2024-01-31 01:00+02', '2 days', '{"a":1}', '[9]'),
-    (2, 100, 100, false, '2024-03-01', '2024-03-01 12:00', '2024-03-01', '10 days', '{"a":2}', '[10]');
+    (1, 9.5, 9.5, true, '2024-01-31', '2024-01-31', '2024-01-31 01:00+02', '2 days',
+        '{"a":1}', '[9]'),
+    (2, 100, 100, false, '2024-03-01', '2024-03-01 12:00', '2024-03-01', '10 days',
+        '{"a":2}', '[10]');
 END
 
 copy() { # SQL that defines something

@@ -260,6 +260,7 @@ printf 'a,b,A,\n1,2,3,4\n' >twice.csv
 run "$sdb" -header odd.sdb ".import --csv twice.csv twice" "SELECT * FROM twice"
 is "$out" "a_1|b|A_3|?
 1|2|3|4" "columns that a file calls the same, or nothing, get names"
-run "$sdb" :memory: "CREATE TABLE t(a)" "EXPLAIN ANALYZE SELECT a FROM t WHERE a = (SELECT 1 FROM t)"
+run "$sdb" :memory: "CREATE TABLE t(a)" \
+    "EXPLAIN ANALYZE SELECT a FROM t WHERE a = (SELECT 1 FROM t)"
 like "$out" "QUERY PLAN*--SCAN t*rows*" "EXPLAIN ANALYZE is a tree too"
 done_testing

@@ -380,7 +380,8 @@ static void take_strict(struct arrow_column *c, const struct fact *fact)
     if (type.type == STRICT_UUID || type.type == STRICT_JSON) c->format = 'u';
     if (c->vector_format) {
         c->format = 'L';
-    } else if (type.type == STRICT_DECIMAL && (!type.precision || type.precision > DECIMAL128_MOST)) {
+    } else if (type.type == STRICT_DECIMAL &&
+               (!type.precision || type.precision > DECIMAL128_MOST)) {
         if (type.precision || type.flags != DECIMAL_COMPUTED) return;
         c->format = 'g'; /* its scale depends on a value, such as a parameter */
         c->strict = type;

@@ -43,7 +43,8 @@ check() { # the column's type, the far and the near value, an index method, dist
         "$sdb" t.sdb "CREATE TABLE t(id INTEGER, x $type) $rest;
             INSERT INTO t VALUES (1, $far), (2, NULL), (3, $near)"
         for distance; do
-            got=$(sed "s/^[^|]*|//; s/@/$distance/g; s/\$/; SELECT '.';/" queries | "$sdb" t.sdb 2>&1)
+            got=$(sed "s/^[^|]*|//; s/@/$distance/g; s/\$/; SELECT '.';/" queries |
+                "$sdb" t.sdb 2>&1)
             is "$(echo "$got" | tr '\n' ' ')" "$(sed 's/|.*/ ./' queries | tr '\n' ' ')" \
                 "$distance, $form"
         done
