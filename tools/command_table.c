@@ -18,7 +18,7 @@ static const char import_details[] =
     "encoding, compression and header are detected and reported; options override each guess.\n"
     "With --collection NAME, loads JSON or JSON Lines as documents.\n"
     "With --nodes and --edges, and no SOURCE, loads a graph from CSV files or edge lists.\n"
-    "InfluxDB line protocol (.lp, or --format influx) fills a series table for each measurement.\n"
+    "InfluxDB line protocol (.lp, .line, --format influx) fills a series table per measurement.\n"
     "Otherwise a keyspace is filled. Its format comes from --format or the extension of SOURCE\n"
     "(.csv .tsv .json .jsonl .ndjson .txt .dump .sqlite .db). SOURCE - is standard input.\n"
     "FILE may be the URL of a server, except for graphs, dumps and SQLite files.\n"

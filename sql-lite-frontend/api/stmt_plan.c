@@ -126,8 +126,7 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
 {
     const struct statement *statement = s->parse.statement;
     struct resolver r = {.p = &s->parse, .schema = s->sql->schema,
-                         .guard = session_guard(s->sql), .is_definition = s->reads_index_keys,
-                         .has_digit_booleans = s->tests_check};
+                         .guard = session_guard(s->sql), .is_definition = s->reads_index_keys};
     const unsigned heads = s->sql->plans.heads;
     const uint64_t effects = s->sql->effects;
     struct select *pragma;

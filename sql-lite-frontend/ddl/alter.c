@@ -28,6 +28,7 @@
 #include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/standard_table.h"
+#include "sql-lite-frontend/types/checked_column.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
@@ -430,6 +431,24 @@ static bool needs_writing(struct arena *arena, const struct column *c)
            sdb__value_compare(&v, &c->missing, ORDERED_BYTES) != 0;
 }
 
+/* The rows of `table` would read the default of a column that `made` adds. */
+static sdb_status check_added_default(struct sdb_stmt *stmt, const struct table *table,
+                                      const struct table *made, unsigned column)
+{
+    const struct column *c = &made->columns[column];
+    const enum column_check check = sdb__column_declared_check(made, column);
+    sdb_status status;
+    bool has_rows;
+
+    /* needs_writing() sees to vectors. */
+    if (!check || check == COLUMN_CHECK_VECTOR || c->generated || stmt->sql->pragmas.ignores_checks)
+        return SDB_OK;
+    TRY(find_row(stmt, table->database, table->name, NULL, 0, &has_rows));
+    status = has_rows ? sdb__column_run_check(check, c, &stmt->arena, c->missing) : SDB_OK;
+    if (status != SDB_END) return status;
+    return sdb__status_add(SDB_CONSTRAINT, "%s column %s.%s", c->type, table->name, c->name);
+}
+
 /* Copies the definitions of several columns, without the ADD COLUMN before each later one. */
 static sdb_status write_columns(struct sdb_stmt *stmt, const struct table *table,
                                 const struct column_definition *column, struct sql_text *t)
@@ -508,6 +527,7 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     for (unsigned i = table->column_count; i < count; i++) {
         TRY(sdb__ddl_judge_column(stmt->sql, &made->columns[i]));
         TRY(sdb__collate_judge(stmt->sql->schema, &made->columns[i]));
+        TRY(check_added_default(stmt, table, made, i));
     }
     sdb__text_add(&kept, name); /* the schema is read anew */
     TRY(sdb__text_keep(&kept, &stmt->arena, &name));

@@ -24,9 +24,9 @@
 #include "sql-lite-frontend/ddl/create_as.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/legacy/ddl/dump_index.h"
+#include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/legacy/resolve/refused_definitions.h"
 #include "sql-lite-frontend/legacy/schema/outdated.h"
-#include "sql-lite-frontend/ddl/ddl_warnings.h"
 #include "sql-lite-frontend/ddl/index_checks.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/ddl/standardize.h"
@@ -34,6 +34,7 @@
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/method/default_option.h"
+#include "sql-lite-frontend/method/drift.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/rowkey.h"
@@ -179,11 +180,12 @@ static bool is_no_column(void *context, struct expr *x)
 /* What is in an index, or a computed column, must always say the same of a row. */
 static bool is_steady(void *context, struct expr *x)
 {
-    const struct sdb_sql *sql = context;
+    struct sdb_sql *sql = context;
     const struct function *f;
     bool exists;
 
     if (x->kind != EXPR_CALL) return true;
+    if (sdb__call_reads_clock(sql, x)) return sdb__dump_grants(sql, NULL);
     f = sdb__function_find(sql->functions, x->name, expr_arg_count(x), &exists);
     return !f || f->purity != IMPURE;
 }
@@ -266,7 +268,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
                               &first, &size));
         r.p = &first;
         first.param_types = stmt->param_types;
-        r.at.queries = 1; /* its columns are called as those of a query in FROM */
+        r.at.queries = r.view_queries = 1; /* its columns are named like those of a view */
         sdb__resolve_select(&r, first.statement->definition->select, NULL, NULL);
         TRY(first.status);
         TRY(sdb__create_as_text(stmt, stmt->run.txns[d->database], d->name,
@@ -685,6 +687,5 @@ sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
     sdb__schema_log_clear(stmt->sql->schema);
     TRY(run_definition(stmt));
     if (stmt->sql->schema->log.changes.size) TRY(sdb__ddl_reload(stmt));
-    sdb__ddl_warn(stmt);
     return SDB_OK;
 }

@@ -178,6 +178,7 @@ unsigned sdb__translate_call(struct translator *t, const struct name_scope *scop
     const bool is_builtin = f && f == sdb__function_find(NULL, x->name, count, &exists);
 
     if (is_builtin) {
+        t->distances += sdb__function_is_distance(f);
         if (calls_one_of(x, "like")) return translate_like(t, x, args);
         if (calls_one_of(x, "nullif") && count == 2) {
             sdb__translate_comparison(t, OP_EQ, x->list.first->expr, args.first, NULL, args.rest);

@@ -199,6 +199,27 @@ static void translate_named(struct translator *t, const struct name_scope *outer
         t->status = keep_result_name(t, i);
 }
 
+/* In the standard dialect, the join of `source` does not see the tables before a comma. */
+static void check_comma(struct translator *t, const struct name_scope *scope,
+                        const struct source *source, const char *name)
+{
+    const struct source *comma = scope->from;
+    unsigned kind;
+
+    for (const struct source *s = scope->from; s != source; s = s->next)
+        if (s->join == JOIN_INNER && !s->on && !s->using.first && !s->natural) comma = s;
+    for (const struct source *s = scope->from; s != comma; s = s->next) {
+        struct source alone = *s;
+        const struct name_scope own = {.outer = scope->outer, .with = scope->with, .from = &alone};
+
+        alone.next = NULL;
+        if (sdb__translate_lookup(t, &own, NULL, name, &kind) == NAME_FOUND)
+            sdb__translate_differs(t, &(struct expr){.kind = EXPR_VALUE, .at = source->at},
+                                   SEVERITY_CHANGE,
+                                   "USING or NATURAL no longer joins a table before a comma");
+    }
+}
+
 /* Checks the equality that USING or NATURAL implies, if `source` has such a column. */
 static void check_joined_column(struct translator *t, const struct name_scope *scope,
                                 const struct source *source, const char *name)
@@ -210,8 +231,9 @@ static void check_joined_column(struct translator *t, const struct name_scope *s
 
     alone.next = NULL;
     (void)sdb__translate_lookup(t, scope, NULL, name, &left);
-    if (sdb__translate_lookup(t, &own, NULL, name, &right) == NAME_FOUND)
-        sdb__translate_comparison(t, OP_EQ, &place, left, NULL, right);
+    if (sdb__translate_lookup(t, &own, NULL, name, &right) != NAME_FOUND) return;
+    sdb__translate_comparison(t, OP_EQ, &place, left, NULL, right);
+    check_comma(t, scope, source, name);
 }
 
 static void translate_joined_columns(struct translator *t, const struct name_scope *scope,
@@ -287,6 +309,25 @@ static void translate_withs(struct translator *t, const struct name_scope *scope
     for (const struct with *w = scope->with; w; w = w->next) translate_named(t, scope, w->select);
 }
 
+static bool merges_in_parentheses(const struct source *s, bool is_inside)
+{
+    for (; s; s = s->next)
+        if ((is_inside && (s->using.first || s->natural)) ||
+            (source_is_group(s) && merges_in_parentheses(s->select->from.first, true)))
+            return true;
+    return false;
+}
+
+/* SQLite's dialect lists the merged columns of a join in parentheses before the others. */
+static void check_star_order(struct translator *t, const struct select *arm)
+{
+    for (const struct item *i = arm->grouped ? NULL : arm->result.first; i; i = i->next)
+        if (i->expr->kind == EXPR_NAME && i->expr->star && !i->expr->table &&
+            merges_in_parentheses(arm->from.first, false))
+            sdb__translate_differs(t, i->expr, SEVERITY_CHANGE,
+                                   "* lists the columns of a join in parentheses in another order");
+}
+
 static void translate_arm(struct translator *t, const struct name_scope *outer,
                           const struct select *arm)
 {
@@ -300,6 +341,7 @@ static void translate_arm(struct translator *t, const struct name_scope *outer,
         translate_items(t, &scope, &row->items);
     scope.aliases = arm->result.first;
     translate_sources(t, &scope, arm->from.first);
+    check_star_order(t, arm);
     sdb__translate_condition(t, &scope, arm->where);
     translate_items(t, &scope, &arm->group);
     sdb__translate_condition(t, &scope, arm->having);

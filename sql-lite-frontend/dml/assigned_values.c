@@ -111,7 +111,7 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
 }
 
 void sdb__change_mark_params(struct parse *p, const struct changer *c, const struct items *values,
-                             bool are_named, const struct select *core)
+                             bool are_named)
 {
     const struct table *table = c->writer->table;
     unsigned place = 0;
@@ -122,7 +122,7 @@ void sdb__change_mark_params(struct parse *p, const struct changer *c, const str
 
         if (are_named) target = sdb__table_column(table, i->name);
         else if (place < c->target_count) target = c->targets[place++];
-        if (target < 0 || (core && sdb__choice_may_be_read(core, i, place - 1))) continue;
+        if (target < 0) continue;
         const struct column *column = &table->columns[target];
         const bool is_text = column->affinity == AFFINITY_TEXT && !strict_is_own(column->strict);
 

@@ -72,10 +72,9 @@ void sdb__change_fill_defaults(struct resolver *r, const struct changer *c,
                                const struct items *values);
 /*
  * Before such values are resolved: see sdb__type_stored_params. `are_named`: they are a SET's.
- * `core` is the select whose results they are, or NULL.
  */
 void sdb__change_mark_params(struct parse *p, const struct changer *c, const struct items *values,
-                             bool are_named, const struct select *core);
+                             bool are_named);
 void sdb__change_type_values(struct parse *p, const struct table *table, const int *targets,
                              const struct items *values, bool may_promote);
 bool sdb__change_pin_subquery(void *changer, struct expr *x);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/dml/date_guard.h"
 #include "sql-lite-frontend/legacy/resolve/current_values.h"
 #include "sql-lite-frontend/dml/entry_drift.h"
 #include "sql-lite-frontend/dml/writer.h"
@@ -60,8 +61,9 @@ void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *ov
             left = (int)i;
             (void)sdb__expr_walk(table->columns[i].generated, look_for_missing, &n);
             if (n.missing) continue;
-            w->generated[w->generated_count].code =
-                sdb__writer_compile(w, sdb__resolve_generated(r, over, &table->columns[i]));
+            w->generated[w->generated_count].code = sdb__writer_compile(
+                w, sdb__guard_table_dates(w, r, &table->columns[i],
+                                          sdb__resolve_generated(r, over, &table->columns[i])));
             w->generated[w->generated_count].is_kept =
                 w->planner->run->sql->is_migrating && sdb__column_keeps_values(r->schema, table, i);
             w->generated[w->generated_count].may_drift =

@@ -7,7 +7,6 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/method_write.h"
-#include "sql-lite-frontend/legacy/resolve/misread_times.h"
 #include "sql-lite-frontend/resolve/generated_value.h"
 #include "sql-lite-frontend/plan/select/plan_select.h"
 #include "sql-lite-frontend/dml/matview.h"
@@ -172,7 +171,9 @@ static struct sources join_first(struct parse *p, struct sources from)
     if (!is_apart) return from;
     all = sdb__parse_alloc(p, sizeof *all);
     all->select = sdb__parse_all_of(p, (struct token){p->text, 0}, from);
-    if (p->status == SDB_OK) all->select->grouped = true;
+    if (p->status != SDB_OK) return from;
+    all->select->grouped = true;
+    all->select->is_standard = p->is_standard;
     return (struct sources){all, all, 1};
 }
 
@@ -330,9 +331,9 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
     for (const struct rows *row = select->values; row && r->p->is_extended; row = row->next)
         sdb__change_fill_defaults(r, c, &row->items);
     for (const struct select *arm = select; arm && r->p->is_standard; arm = arm->before) {
-        sdb__change_mark_params(r->p, c, &arm->result, false, arm);
+        sdb__change_mark_params(r->p, c, &arm->result, false);
         for (const struct rows *row = arm->values; row; row = row->next)
-            sdb__change_mark_params(r->p, c, &row->items, false, NULL);
+            sdb__change_mark_params(r->p, c, &row->items, false);
     }
     if (change->is_new) r->unseen = source->table;
     select_mark_stored(select);
@@ -376,7 +377,7 @@ static bool plan_search(struct planner *planner, struct resolver *r, struct chan
     c->targets = sdb__change_targets(planner, r, change->table, &change->columns, false);
     if (!c->targets) return false;
     sdb__change_fill_defaults(r, c, &change->columns);
-    sdb__change_mark_params(r->p, c, &change->columns, true, NULL);
+    sdb__change_mark_params(r->p, c, &change->columns, true);
     if (change->is_merge_action) return true;
     c->rows = plan_old_rows(planner, r, change, over, names, c);
     if (c->rows && (c->is_joined || c->sorts_by_key)) c->rows = sdb__change_sort_by_key(planner, c);
@@ -404,8 +405,12 @@ static struct table *shape_of(struct planner *planner, const struct resolver *r,
                                                  source->name);
     struct table *table = sdb__plan_alloc(planner, 1, sizeof *table);
     const struct trigger *t = view ? view->triggers : NULL;
+    const bool may_fire = session_has(planner->run->sql, SDB_FEATURE_TRIGGERS) ||
+                          planner->run->sql->is_judging || r->watch;
 
-    while (t && (t->event != kind || !(is_lax || is_for_any(t, &change->columns)))) t = t->next;
+    while (t && (t->event != kind || !(may_fire || t->database == DATABASE_TEMP) ||
+                 !(is_lax || is_for_any(t, &change->columns))))
+        t = t->next;
     if (!t || !table || source->with) return NULL;
     *table = (struct table){.name = view->name, .schema = view->schema,
                             .database = view->database, .rowid = ROWID, .without_rowid = true,
@@ -531,10 +536,12 @@ static void plan_standards(struct resolver *r, struct changer *c, struct select 
     for (unsigned i = 0; i < w->table->column_count; i++) {
         const struct column *column = &w->table->columns[i];
 
-        if (needs_standard(c, i))
-            w->standards[i] = sdb__writer_compile(
-                w, sdb__resolve_definition(r, over,
-                                           sdb__standard_cast_for(r->p, column->standard, column)));
+        if (!needs_standard(c, i)) continue;
+        struct expr *value = sdb__resolve_definition(
+            r, over, sdb__standard_cast_for(r->p, column->standard, column));
+
+        sdb__change_type_untyped(r->p, w->table, column, &value);
+        w->standards[i] = sdb__writer_compile(w, value);
     }
 }
 
@@ -645,7 +652,6 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     narrow_target(planner, c, change->table, statement->name);
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
     if (!c->writer) return NULL;
-    if (c->kind < STATEMENT_DELETE) sdb__misread_times_warn(r->p, r->schema, c->writer->table);
     c->earlier = planner->changers;
     planner->changers = c;
     c->is_direct = c->kind > STATEMENT_DELETE;

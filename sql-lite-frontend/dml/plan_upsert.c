@@ -129,7 +129,7 @@ bool sdb__change_plan_upserts(struct planner *planner, struct resolver *r, struc
         aside = resolver_aside(r);
         match_index(&aside, c->writer, over, u);
         sdb__change_fill_defaults(r, c, &u->sets);
-        sdb__change_mark_params(r->p, c, &u->sets, true, NULL);
+        sdb__change_mark_params(r->p, c, &u->sets, true);
         for (struct item *i = u->sets.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);
         sdb__resolve_over(r, u->where, over);
         sdb__type_lenient_condition(r->p, &u->where);

@@ -210,7 +210,9 @@ sdb_status sdb__triggers_plan(struct planner *planner, struct writer *writer,
                             : !sdb__trigger_is_fired(t, writer->table, kind, targets, target_count))
             continue;
         if (is_among(planner->firing, t) && !sql->pragmas.recursive_triggers) continue;
-        if (!session_has(sql, SDB_FEATURE_TRIGGERS) && t->database != DATABASE_TEMP) continue;
+        if (!session_has(sql, SDB_FEATURE_TRIGGERS) && t->database != DATABASE_TEMP &&
+            !sql->is_judging) /* ALTER TABLE also rewrites the triggers that are disabled */
+            continue;
         *out = sdb__plan_alloc(planner, 1, sizeof **out);
         if (!*out) return SDB_NOMEM;
         **out = (struct triggers){.run = planner->run, .time = (enum trigger_time)t->time,

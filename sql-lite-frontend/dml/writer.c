@@ -10,6 +10,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/read/get.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/dml/date_guard.h"
 #include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/dml/entry_drift.h"
 #include "sql-lite-frontend/dml/method_write.h"
@@ -72,19 +73,22 @@ static void compile_all(struct writer *w, struct resolver *r, struct select *ove
 
     for (const struct check *c = w->table->checks; c; c = c->next, at++)
         if (!r->schema->sql->running_checks || !sdb__trust_skips_check(r->schema, w->table, c))
-            w->checks[at] = sdb__writer_compile(w, sdb__resolve_rule(r, over, c->expr));
+            w->checks[at] = sdb__writer_compile(
+                w, sdb__guard_table_dates(w, r, NULL, sdb__resolve_definition(r, over, c->expr)));
     at = 0;
     for (const struct index *i = w->table->indexes; i; i = i->next, at++)
         if (i->where)
-            w->wheres[at] = sdb__writer_compile(w, sdb__resolve_definition(r, over, i->where));
+            w->wheres[at] = sdb__writer_compile(
+                w, sdb__guard_index_dates(w, i, sdb__resolve_definition(r, over, i->where)));
     at = 0;
     for (const struct index *i = w->table->indexes; i; i = i->next, at++) {
         if (!i->has_expressions) continue;
         w->parts[at] = sdb__plan_alloc(w->planner, i->count, sizeof(struct code *));
         for (unsigned k = 0; w->parts[at] && k < i->count; k++)
             if (i->parts[k].expr)
-                w->parts[at][k] =
-                    sdb__writer_compile(w, sdb__resolve_definition(r, over, i->parts[k].expr));
+                w->parts[at][k] = sdb__writer_compile(
+                    w, sdb__guard_index_dates(w, i,
+                                              sdb__resolve_definition(r, over, i->parts[k].expr)));
     }
 }
 

@@ -39,7 +39,7 @@ struct writer {
     } *generated;            /* columns that are computed, in the order in which that is done */
     unsigned generated_count;
     struct code **checks;    /* NULL: one that is not tried */
-    bool *type_checks;       /* by column: its value must be a valid vector; NULL: none must */
+    uint8_t *type_checks;    /* by column: enum column_check; NULL: no column has one */
     struct code **wheres;    /* of partial indexes, by index; NULL: of others */
     struct code ***parts;    /* of indexes with expressions: by index, then by part */
     struct value *seen;      /* what is in `row` while expressions see another one */

@@ -77,7 +77,6 @@ struct sdb_stmt {
     const struct run *caller;  /* a method's query reads in the transactions of this run */
     bool calls_method;         /* a definition, whose method may run definitions of its own */
     bool reads_index_keys;     /* its expressions are those of an index definition */
-    bool tests_check;          /* its condition is that of a CHECK */
     bool ignores_dialect;      /* it is in SQLite's dialect unless it has a dialect comment */
     bool is_untrusted;         /* see sdb_stmt_prepare_untrusted */
     /* Other query languages (language.h). */

@@ -63,7 +63,6 @@ struct run {
     int64_t now_ms;               /* since 1970, for functions of time; 0: not asked for yet */
     bool exact_like;              /* LIKE tells A from a */
     bool ignored;                 /* a trigger has said that the row is to be left alone */
-    bool adds_view_rows;          /* of a maintained view (types/type_text_number.c) */
     bool is_quick_check;          /* the integrity check that it runs is PRAGMA quick_check */
     struct watch *watch;
     bool measures;                /* EXPLAIN ANALYZE: each operator notes what it does */

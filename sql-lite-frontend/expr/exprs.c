@@ -13,7 +13,8 @@ enum affinity sdb__expr_affinity(const struct expr *x)
     switch (x->kind) {
     case EXPR_COLUMN:
     case EXPR_CAST: return (enum affinity)x->affinity;
-    case EXPR_COLLATE: return sdb__expr_affinity(x->left);
+    case EXPR_COLLATE: /* one with an affinity of its own is the merged column of a FULL JOIN */
+        return x->affinity ? (enum affinity)x->affinity : sdb__expr_affinity(x->left);
     case EXPR_SELECT: return (enum affinity)x->select->columns[x->column].own_affinity;
     default: return AFFINITY_NONE;
     }
@@ -30,7 +31,7 @@ const struct fact *sdb__expr_fact(const struct expr *x, const struct select *cor
 /* A SELECT that stands for a row: its columns keep their collations, unlike one value. */
 static const struct fact *picked(const struct expr *x)
 {
-    if (x->kind != EXPR_SELECT || x->among < 2) return NULL;
+    if (x->kind != EXPR_SELECT || x->among < 2 || x->was_computed) return NULL;
     return (unsigned)x->column < x->select->column_count ? &x->select->columns[x->column] : NULL;
 }
 
@@ -53,7 +54,10 @@ static enum ordered_text declared_collation(const struct expr *x, bool *out_writ
     switch (x->kind) {
     case EXPR_COLUMN: return (enum ordered_text)x->collation;
     case EXPR_COLLATE: *out_written = !x->was_column; return (enum ordered_text)x->collation;
-    case EXPR_SELECT: return picked(x) ? (enum ordered_text)picked(x)->collation : ORDERED_BYTES;
+    case EXPR_SELECT: /* of a compound, SQLite asks only the last arm */
+        if (!picked(x)) return ORDERED_BYTES;
+        return (enum ordered_text)(x->is_standard ? picked(x)->collation
+                                                  : picked(x)->own_collation);
     case EXPR_CAST: return sdb__expr_collation(x->left, out_written);
     case EXPR_UNARY:
         if (x->op == OP_PLUS) return sdb__expr_collation(x->left, out_written);
@@ -221,7 +225,8 @@ bool sdb__expr_same(const struct expr *x, const struct expr *y)
     if (x->kind == EXPR_PARAM) return x->column == y->column;
     if (x->kind == EXPR_VALUE) return same_values(x, y);
     if (sdb__expr_needs_identity(x) && (!x->identity || x->identity != y->identity)) return false;
-    if (x->kind == EXPR_CAST && x->affinity != y->affinity) return false;
+    if ((x->kind == EXPR_CAST || x->kind == EXPR_COLLATE) && x->affinity != y->affinity)
+        return false;
     if (x->kind == EXPR_COLLATE && (x->collation != y->collation || x->was_column != y->was_column))
         return false;
     if (x->kind == EXPR_CALL &&

@@ -86,7 +86,6 @@ struct function {
     /* May set the type of a call, replace its function or arguments, or fail. Can be NULL. */
     void (*bind)(struct parse *p, struct expr *call);
     uint8_t integer_args; /* a bit for each argument of which any text would count as a number */
-    uint8_t text_args;    /* so many leading arguments are read as text; TEXT_ARGS_ALL */
     uint8_t needs;        /* enum function_need */
     /* With at least so many arguments, its result may drift (method/drift.h). 0: it cannot. */
     uint8_t drifts_from;
@@ -107,7 +106,7 @@ struct own_function {
 
 /* For `drifts_from`: a date function that may drift if a modifier names the local time zone. */
 enum { DRIFTS_BY_MODIFIER = UINT8_MAX };
-enum { MERGE_STATE_MAX = 48, TEXT_ARGS_ALL = UINT8_MAX };
+enum { MERGE_STATE_MAX = 48 };
 
 /* The argument of an aggregate call that gives it its collation. The call must have one. */
 static inline const struct expr *aggregate_compared_arg(const struct expr *x)

@@ -263,8 +263,7 @@ static sdb_status finish_joined(FINISH)
     {.name = (word), 1, 1, PURE, NULL, (step), finish_best, sizeof(struct best),                   \
      .extreme = (sign)}
 #define JOINED(word, args_min)                                                                     \
-    {.name = (word), (args_min), 2, PURE, NULL, step_joined, finish_joined, sizeof(struct joined), \
-     .text_args = 2}
+    {.name = (word), (args_min), 2, PURE, NULL, step_joined, finish_joined, sizeof(struct joined)}
 #define RANK(word, what)                                                                           \
     {.name = (word), .purity = PURE, .window = (what)}
 

@@ -256,7 +256,7 @@ static sdb_status f_soundex(ARGS)
 
 const struct function sdb__functions_encode[] = {
     {.name = "encode", 2, 2, PURE, f_encode},
-    {.name = "hex", 1, 1, PURE, f_hex, .text_args = 1},
+    {.name = "hex", 1, 1, PURE, f_hex},
     {.name = "quote", 1, 1, PURE, f_quote},
     {.name = "soundex", 1, 1, PURE, f_soundex},
     {.name = "unhex", 1, 2, PURE, f_unhex},

@@ -524,8 +524,7 @@ static sdb_status f_like(ARGS)
     return match(call, args, count, out, like_marks(call->function, call->run));
 }
 
-const struct function sdb__function_exact_like = {.name = "like", 2, 3, PURE, f_like,
-                                                  .text_args = 2};
+const struct function sdb__function_exact_like = {.name = "like", 2, 3, PURE, f_like};
 
 sdb_status sdb__text_case_beyond_ascii(const struct call *call, bool is_upper, struct value *text)
 {
@@ -617,14 +616,14 @@ struct beginning sdb__pattern_beginning(const struct pattern *pattern, const str
 
 /* The standard dialect's variants of the functions below that stop at a NUL. */
 static const struct function whole_text_functions[] = {
-    {.name = "glob", 2, 2, PURE, f_glob, .text_args = 2},
-    {.name = "length", 1, 1, PURE, f_length, .text_args = 1},
-    {.name = "ltrim", 2, 2, PURE, f_ltrim, .text_args = 2},
-    {.name = "replace", 3, 3, PURE, f_replace, .text_args = 3},
-    {.name = "rtrim", 2, 2, PURE, f_rtrim, .text_args = 2},
-    {.name = "substr", 2, 3, PURE, f_substr, .integer_args = 1 << 1 | 1 << 2, .text_args = 1},
-    {.name = "substring", 2, 3, PURE, f_substr, .integer_args = 1 << 1 | 1 << 2, .text_args = 1},
-    {.name = "trim", 2, 2, PURE, f_trim, .text_args = 2},
+    {.name = "glob", 2, 2, PURE, f_glob},
+    {.name = "length", 1, 1, PURE, f_length},
+    {.name = "ltrim", 2, 2, PURE, f_ltrim},
+    {.name = "replace", 3, 3, PURE, f_replace},
+    {.name = "rtrim", 2, 2, PURE, f_rtrim},
+    {.name = "substr", 2, 3, PURE, f_substr, .integer_args = 1 << 1 | 1 << 2},
+    {.name = "substring", 2, 3, PURE, f_substr, .integer_args = 1 << 1 | 1 << 2},
+    {.name = "trim", 2, 2, PURE, f_trim},
     {.name = "unicode", 1, 1, PURE, f_unicode},
     {.name = NULL},
 };
@@ -646,22 +645,22 @@ bool sdb__function_reads_whole_text(const struct function *function)
 
 const struct function sdb__functions_text[] = {
     {.name = "char", 0, ARGS_MOST, PURE, f_char},
-    {.name = "concat", 1, ARGS_MOST, PURE, f_concat, .text_args = TEXT_ARGS_ALL},
-    {.name = "concat_ws", 2, ARGS_MOST, PURE, f_concat_ws, .text_args = TEXT_ARGS_ALL},
-    {.name = "glob", 2, 2, PURE, f_glob, .text_args = 2},
+    {.name = "concat", 1, ARGS_MOST, PURE, f_concat},
+    {.name = "concat_ws", 2, ARGS_MOST, PURE, f_concat_ws},
+    {.name = "glob", 2, 2, PURE, f_glob},
     {.name = "ilike", 2, 3, PURE, f_ilike, .drifts_from = 1},
-    {.name = "instr", 2, 2, PURE, f_instr, .text_args = 2},
-    {.name = "length", 1, 1, PURE, f_length, .text_args = 1},
-    {.name = "like", 2, 3, PURE, f_like, .text_args = 2},
-    {.name = "lower", 1, 1, PURE, f_lower, .text_args = 1},
-    {.name = "ltrim", 1, 2, PURE, f_ltrim, .text_args = 2},
-    {.name = "octet_length", 1, 1, PURE, f_octet_length, .text_args = 1},
-    {.name = "replace", 3, 3, PURE, f_replace, .text_args = 3},
-    {.name = "rtrim", 1, 2, PURE, f_rtrim, .text_args = 2},
-    {.name = "substr", 2, 3, PURE, f_substr, .integer_args = 1 << 1 | 1 << 2, .text_args = 1},
-    {.name = "substring", 2, 3, PURE, f_substr, .integer_args = 1 << 1 | 1 << 2, .text_args = 1},
-    {.name = "trim", 1, 2, PURE, f_trim, .text_args = 2},
+    {.name = "instr", 2, 2, PURE, f_instr},
+    {.name = "length", 1, 1, PURE, f_length},
+    {.name = "like", 2, 3, PURE, f_like},
+    {.name = "lower", 1, 1, PURE, f_lower},
+    {.name = "ltrim", 1, 2, PURE, f_ltrim},
+    {.name = "octet_length", 1, 1, PURE, f_octet_length},
+    {.name = "replace", 3, 3, PURE, f_replace},
+    {.name = "rtrim", 1, 2, PURE, f_rtrim},
+    {.name = "substr", 2, 3, PURE, f_substr, .integer_args = 1 << 1 | 1 << 2},
+    {.name = "substring", 2, 3, PURE, f_substr, .integer_args = 1 << 1 | 1 << 2},
+    {.name = "trim", 1, 2, PURE, f_trim},
     {.name = "unicode", 1, 1, PURE, f_unicode},
-    {.name = "upper", 1, 1, PURE, f_upper, .text_args = 1},
+    {.name = "upper", 1, 1, PURE, f_upper},
     {.name = NULL},
 };

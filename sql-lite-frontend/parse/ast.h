@@ -57,7 +57,6 @@ struct item {
     uint32_t at, size;  /* the text of the expression */
     bool descending, nulls_last, nulls_first;
     bool is_star;       /* it came of a star */
-    bool merged;        /* the same as one before it */
 };
 
 struct items {
@@ -97,7 +96,6 @@ struct expr {
     bool is_unknown;    /* a COLLATE whose collation does not exist (unknown_collation.h) */
     bool quoted;        /* a name in double quotes, which may have been meant as text */
     bool distinct, star; /* of a call: f(DISTINCT x), f(*) */
-    bool is_output;     /* a parameter that is only returned or stored (types/stored_params.h) */
     struct strict strict; /* its static type */
     uint8_t promoted;   /* the passes of sdb__type_promote() that have seen it */
     bool is_written_cast; /* the result of :: or TRY_CAST, even if that was folded */
@@ -106,7 +104,6 @@ struct expr {
     bool has_only_params; /* it chooses among parameters and literals, or computes with them */
     uint8_t param_type;   /* of the parameters that a subquery passes on (types/type_param.c) */
     bool is_standard;     /* it was written in the standard dialect (dialect.h) */
-    bool is_named_result; /* a result that an alias or position refers to, or its copy there */
     bool repeats_call;    /* the copy for an alias, in its SELECT list, of a call like random() */
     uint16_t depth;     /* of the tree below it */
     union {
@@ -240,6 +237,8 @@ struct fact {
     bool is_carried;    /* only an UPDATE does, to write it back unchanged */
     bool asked, ignored; /* whether it may be read, and that it may not: it gives NULL */
     bool is_unread;     /* it is fetched, but only the type of a chunked value is needed */
+    bool is_distance;   /* of a result: it is computed from one (types/type_distance.h) */
+    uint8_t vector_format; /* of a result that holds vectors: enum embedding_format; otherwise 0 */
 };
 
 static inline bool fact_is_rowid(const struct fact *fact)
@@ -345,7 +344,7 @@ struct select {
     struct expr *limit, *offset;
     uint32_t at;
     /* found out by resolve.c */
-    bool grouped;           /* a join in parentheses, without a name: all columns are its own */
+    bool grouped;           /* a join in parentheses (resolve/from_columns.h) */
     bool is_part;           /* of a statement that does more: it is not asked for as a SELECT */
     bool is_stored;         /* its results go to the columns of a table */
     bool reads_typed_table; /* one that SQLite cannot have, also through a subquery */
@@ -376,7 +375,7 @@ static inline void select_mark_stored(struct select *last)
     for (struct select *arm = last; arm; arm = arm->before) arm->is_stored = true;
 }
 
-/* Several sources in parentheses, without a name of their own? */
+/* Several sources in parentheses? */
 static inline bool source_is_group(const struct source *source)
 {
     return source->select && source->select->grouped;

@@ -30,7 +30,7 @@ struct parse {
     bool in_trigger, ended;      /* whose steps are ended by semicolons, too */
     bool is_extended;            /* this is the second pass (extended.h) */
     bool is_standard;            /* the text is in the standard dialect (dialect.h) */
-    const char *typing_advice;   /* see typing_corrects (types/typing.h); may be NULL */
+    const char *view_refusal;    /* see sdb__column_defer_ambiguity; may be NULL */
     bool is_untrusted;           /* see sdb_stmt_prepare_untrusted */
     bool replaces;               /* CREATE OR REPLACE, which is one CREATE token */
     bool has_join_word;          /* a table before a join has the alias ASOF, SEMI or ANTI */

@@ -145,8 +145,8 @@ void sdb__column_fail_ambiguous(struct parse *p, const struct expr *x)
 bool sdb__column_defer_ambiguity(struct resolver *r)
 {
     if (r->is_materialized)
-        r->p->typing_advice = "ambiguous column name: a rowid, a hidden column or a column of "
-                              "USING is in several tables; name its table, or use ON";
+        r->p->view_refusal = "ambiguous column name: a rowid, a hidden column or a column of "
+                             "USING is in several tables; name its table, or use ON";
     return r->is_materialized;
 }
 

@@ -22,6 +22,8 @@ static void take_names(struct parse *p, struct select *const *arms, unsigned cou
         fact->collation = compared->collation;
         fact->keeps_fraction = compared->keeps_fraction;
         fact->is_mixed_member = compared->is_mixed_member;
+        fact->is_distance = compared->is_distance;
+        fact->vector_format = compared->vector_format;
         fact->inner_origin = compared->inner_origin;
         fact->own_affinity = compared->own_affinity;
         fact->own_collation = compared->own_collation;

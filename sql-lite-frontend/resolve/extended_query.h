@@ -12,7 +12,7 @@
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
-/* ---- resolve.c, resolve_subquery.c -------------------------------------------------------- */
+/* ---- resolve.c, column_lookup.c ----------------------------------------------------------- */
 
 /* Resolves one arm of a compound, without the rewrites of QUALIFY, DISTINCT ON and joins. */
 void sdb__resolve_arm(struct resolver *r, struct select *core);

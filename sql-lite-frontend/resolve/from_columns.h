@@ -69,8 +69,8 @@ void sdb__lookup_append(struct parse *p, struct column_lookup *lookup, const str
 void sdb__column_fail_ambiguous(struct parse *p, const struct expr *x);
 /*
  * An ambiguous rowid, hidden column or USING was once the leftmost one, and a materialized view may
- * hold rows that were computed so. Returns true within such a view, after noting that a new one is
- * to be refused.
+ * hold rows that were computed so. Returns true within such a view, after noting that it must not
+ * be computed again.
  */
 bool sdb__column_defer_ambiguity(struct resolver *r);
 /* Turns `x` into the value of the match. With `asks`, the authorizer decides on each column. */

@@ -17,14 +17,9 @@ struct expr *sdb__resolve_definition(struct resolver *r, struct select *over, co
     over->from.first->alias = alias;
     r->next_source = aside.next_source;
     if (r->p->status != SDB_OK) return NULL;
-    const char *reason = r->has_digit_booleans ? NULL : sdb__expr_refusal(copy);
+    const char *reason = r->is_lenient ? NULL : sdb__expr_refusal(copy);
 
     return reason ? sdb__refused_definition(r, over, x, reason) : copy;
-}
-
-struct expr *sdb__resolve_rule(struct resolver *r, struct select *over, const struct expr *x)
-{
-    return sdb__resolve_definition(r, over, x);
 }
 
 struct expr *sdb__resolve_generated(struct resolver *r, struct select *over,

@@ -10,7 +10,6 @@
  * `over`. NULL: r->p has failed.
  */
 struct expr *sdb__resolve_definition(struct resolver *r, struct select *over, const struct expr *x);
-struct expr *sdb__resolve_rule(struct resolver *r, struct select *over, const struct expr *x);
 /* The resolved value of a generated column, before column_convert. NULL: r->p has failed. */
 struct expr *sdb__resolve_generated(struct resolver *r, struct select *over,
                                     const struct column *column);

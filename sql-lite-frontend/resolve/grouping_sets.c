@@ -113,7 +113,7 @@ static bool is_no_subquery_node(void *context, struct expr *x)
  */
 static void resolve_typed_terms(struct resolver *r, struct select *core, bool has_sets)
 {
-    const struct typing lenient = {r->p, .origin = TYPING_DEFINITION};
+    const struct typing lenient = {r->p, .origin = TYPING_LENIENT};
 
     sdb__resolve_group_terms(r, core, has_sets);
     for (struct item *i = core->group.first; i && r->p->status == SDB_OK; i = i->next) {

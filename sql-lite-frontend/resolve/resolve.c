@@ -16,7 +16,6 @@
 #include "sql-lite-frontend/resolve/grouped_columns.h"
 #include "sql-lite-frontend/resolve/message_loss.h"
 #include "sql-lite-frontend/resolve/method_resolve.h"
-#include "sql-lite-frontend/resolve/real_digits.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/stored_params.h"
@@ -79,7 +78,6 @@ static bool find_alias(struct resolver *r, struct expr *x, const struct select *
             sdb__builtin_check_alias(p, i, at);
             if (p->status == SDB_OK) *x = *copy.first->expr;
             x->at = at;
-            x->is_named_result = i->expr->is_named_result = true;
             return true;
         }
     return false;
@@ -122,16 +120,22 @@ static bool may_copy_alias(struct parse *p, const struct item *alias, uint32_t a
 static APART bool find_standard_alias(struct resolver *r, struct expr *x, struct select *core)
 {
     const struct item *earlier = reuses_select_alias(x, core);
+    const bool repeats_call =
+        core->resolving_result && earlier && !sdb__expr_is_steady(earlier->expr, true);
     struct expr column = *x;
 
-    if (core->resolving_result ? !earlier || !sdb__expr_is_steady(earlier->expr, true)
-                               : !core->may_aggregate)
+    if (core->resolving_result
+            ? !earlier || (repeats_call && !(core->group.count && core->may_aggregate))
+            : !core->may_aggregate)
         return false;
     if (find_column(r, &column, core, false) &&
         (core->resolving_result || sdb__expr_is_group_term(core, &column)))
         return false;
     if (core->resolving_result && !may_copy_alias(r->p, earlier, x->at)) return true;
-    return find_alias(r, x, core);
+    if (core->resolving_result && core->group.count) sdb__identify_result(r, earlier->expr);
+    if (!find_alias(r, x, core)) return false;
+    x->repeats_call |= repeats_call;
+    return true;
 }
 
 static void resolve_name(struct resolver *r, struct expr *x, struct select *core)
@@ -276,6 +280,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
             *x = (struct expr){.kind = EXPR_VALUE, .at = x->at, .value = value_null()};
             return;
         }
+        if (core && core->group.count) sdb__allow_grouping_aliases(r, x);
         if (!sdb__resolve_method_call(r, x, core)) sdb__resolve_call(r, x, core);
         sdb__use_check_call(r, x);
     }
@@ -293,8 +298,6 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (r->p->status != SDB_OK) return;
     sdb__resolve_row_collations(r->p, x);
     if (x->kind == EXPR_CALL) sdb__resolve_json(r->p, x, core);
-    if (r->schema && r->schema->sql && r->schema->sql->pragmas.real_digits)
-        sdb__resolve_real_digits(r, x);
     if (r->p->status != SDB_OK) return;
     if (is_aggregate) sdb__resolve_aggregate(r, x, core);
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
@@ -310,8 +313,7 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
     if (x && x->kind == EXPR_PARAM) sdb__type_nested_param(r->p, x);
     if (!x || r->p->status != SDB_OK || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return;
     /* it was resolved: BETWEEN has its left side twice */
-    if (x->strict.type || x->function == &sdb__function_plain ||
-        x->function == &sdb__function_real_text || expr_unchecked(x) != x)
+    if (x->strict.type || x->function == &sdb__function_plain || expr_unchecked(x) != x)
         return;
     if (x->kind == EXPR_NAME) {
         resolve_name(r, x, core);
@@ -383,7 +385,6 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     if (r->p->status != SDB_OK) return;
     core->may_aggregate = core->may_window = true;
     if (core->is_standard && !core->is_stored) sdb__type_passed_params(r->p, &core->result);
-    if (core->is_standard) sdb__type_returned_params(r->p, core);
     sdb__resolve_items(r, &core->result, core);
     if (core->is_standard && !core->is_stored) sdb__standard_literals(r->p, &core->result);
     if (sdb__select_is_returned(r->p, core)) sdb__resolve_result_params(r, core);
@@ -403,6 +404,7 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     core->may_window = true;
     if (!core->before && !core->compound) sdb__resolve_order(r, core);
     core->may_aggregate = core->may_window = false;
+    sdb__match_grouped_clauses(r->p, core);
     if (core->is_standard) sdb__check_grouped_columns(r->p, core);
     sdb__type_select_clauses(r->p, core);
     if (r->p->status == SDB_OK) sdb__resolve_facts(r, core);

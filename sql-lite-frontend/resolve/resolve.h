@@ -24,6 +24,9 @@ struct watching {
     bool is_unsure;                /* there is such a place, or sdb__watch_any was needed */
     bool has_missed;               /* a name means no table, or no column */
     void (*found)(struct watching *watching, uint32_t at);
+    /* May be NULL. An operation has resolved operands, and no type rule has rewritten it yet. */
+    void (*sees_operation)(struct watching *watching, const struct expr *x);
+    void (*sees_select)(struct watching *watching, const struct select *core);
 };
 
 struct resolver {
@@ -36,9 +39,9 @@ struct resolver {
     const struct open_view *views; /* within which it is, the innermost first */
     unsigned view_queries;      /* `at.queries` outside the query of a view or CREATE TABLE AS */
     bool has_named;             /* the view in which a mistake is */
-    bool is_definition; /* of a table or an index: files have what that has computed */
+    bool is_definition; /* of a table or an index */
     bool is_aside;      /* made by resolver_aside */
-    bool has_digit_booleans; /* as in struct typing */
+    bool is_lenient;    /* an operation with a type error keeps SQLite's meaning */
     bool is_materialized;    /* the query of a materialized view, whose results are stored */
     bool is_maintained;      /* that view is maintained: a write recomputes rows to find them */
     bool only_describes; /* the columns of a view are listed, and its query is not run */
@@ -55,12 +58,6 @@ struct resolver {
 static inline bool resolver_is_stored(const struct resolver *r)
 {
     return r->within != NULL;
-}
-
-/* Whether what it resolves has stored results, which later writes must compute alike. */
-static inline bool resolver_keeps_results(const struct resolver *r)
-{
-    return r->is_definition || r->is_maintained;
 }
 
 /* For what stands in a table's definition: nobody watches that, or is asked. */

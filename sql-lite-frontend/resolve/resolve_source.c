@@ -97,8 +97,8 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
     }
     r->next_source = inner.next_source;
     r->view_count = inner.view_count;
-    if (own.typing_advice && r->is_materialized && !view->materialization)
-        r->p->typing_advice = own.typing_advice;
+    if (own.view_refusal && r->is_materialized && !view->materialization)
+        r->p->view_refusal = own.view_refusal;
     if (within.has_missed) sdb__watch_miss(r);
     if (within.is_unsure) r->watch->is_unsure = true;
     if (own.status != SDB_OK) {
@@ -185,7 +185,7 @@ static void find_index(struct resolver *r, struct source *source, const struct t
     source->insists = !resolver_is_stored(r) && !table->is_view;
     for (const struct index *i = table->indexes; i; i = i->next) {
         if (sdb__name_compare(i->name, source->indexed_by) != 0) continue;
-        if (i->state == INDEX_READY) return;
+        if (index_is_readable(i)) return;
         source->indexed_by = NULL; /* the table is scanned until the index is rebuilt */
         source->insists = false;
         source->not_indexed = true;

@@ -44,7 +44,7 @@ struct strict sdb__resolve_column_type(const struct table *table, const struct c
 
 static struct typing typing_of(const struct resolver *r)
 {
-    if (r->has_digit_booleans) return (struct typing){r->p, TYPING_DEFINITION};
+    if (r->is_lenient) return (struct typing){r->p, TYPING_LENIENT};
     return (struct typing){r->p, resolver_is_stored(r) || r->is_definition || r->is_maintained
                                      ? TYPING_STORED : TYPING_STATEMENT};
 }
@@ -139,6 +139,7 @@ void sdb__resolve_in_scope(struct resolver *r, struct expr *x, struct select *co
 
     sdb__type_check_nested_dates(&t, x, core);
     sdb__type_division(&t, x, core, r->is_definition);
+    if (x->kind == EXPR_CAST) sdb__type_vector_cast_to_list(r->p, x, core);
     sdb__resolve_strict(r, x);
     if (is_member && r->p->status == SDB_OK) sdb__type_as_member(r->p, x);
 }
@@ -193,6 +194,8 @@ static APART void apply_standard_rules(struct resolver *r, struct expr *x)
 
 void sdb__resolve_strict(struct resolver *r, struct expr *x)
 {
+    if (r->watch && r->watch->sees_operation && r->p->status == SDB_OK)
+        r->watch->sees_operation(r->watch, x);
     sdb__param_literal_operands(r->p, x);
     sdb__type_undecided(r->p, x);
     sdb__type_undecided_decimal(r->p, x);

@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/types/typed_expr.h"
+#include "sql-lite-frontend/types/type_distance.h"
 #include "sql-lite-frontend/types/type_vector.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typing.h"
@@ -85,6 +86,22 @@ static bool returns_geometry(const struct expr *x, const struct select *core)
            sdb__expr_type(x).type == STRICT_BLOB;
 }
 
+/* A column of a compound holds geometries, distances or vectors if one of its arms does. */
+static void note_model_values(struct fact *fact, const struct expr *x, const struct select *core,
+                              unsigned column)
+{
+    const struct select *before = core->before;
+
+    fact->is_geometry = returns_geometry(x, core);
+    fact->is_distance = sdb__expr_has_distance(x, core);
+    fact->vector_format = (uint8_t)sdb__vector_format_returned(x, core);
+    if (!before || column >= before->column_count) return;
+    fact->is_geometry |= before->columns[column].is_geometry;
+    fact->is_distance |= before->columns[column].is_distance;
+    fact->vector_format =
+        (uint8_t)vector_format_of_both(fact->vector_format, before->columns[column].vector_format);
+}
+
 void sdb__resolve_facts(struct resolver *r, struct select *core)
 {
     const struct items *list = core->values ? &core->values->items : &core->result;
@@ -121,9 +138,7 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         fact->is_mixed_member = i->expr->is_mixed_member ||
                                 (core->before && count < core->before->column_count &&
                                  core->before->columns[count].is_mixed_member);
-        fact->is_geometry = returns_geometry(i->expr, core) ||
-                            (core->before && count < core->before->column_count &&
-                             core->before->columns[count].is_geometry);
+        note_model_values(fact, i->expr, core, count);
         if (!fact->strict.type && strict_is_plain_bits(i->expr->strict))
             fact->strict.places = PLACES_OF_BIT_FIELD;
         fact->drops_json = !from || from->drops_json || (!from->of && !hands_on(core));
@@ -141,6 +156,8 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
     if (core->values && r->p->status == SDB_OK) sdb__affinity_of_values(core);
     if (!core->before && r->p->status == SDB_OK) sdb__type_param_columns(r->p, core);
     count_lists(r->p, core);
+    if (r->watch && r->watch->sees_select && r->p->status == SDB_OK)
+        r->watch->sees_select(r->watch, core);
 }
 
 /*

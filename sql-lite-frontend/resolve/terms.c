@@ -2,6 +2,7 @@
 /* terms.c: what terms of ORDER BY and GROUP BY mean: columns of the result first (resolve.h). */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
+#include "sql-lite-frontend/types/type_distance.h"
 
 /* Is it a whole number, as a term that stands for a column? */
 static bool is_place(const struct expr *x, int64_t *out)
@@ -119,18 +120,6 @@ static void resolve_idle(struct resolver *r, struct select *core, struct item *f
     core->aggregates = aggregates;
 }
 
-/* As in PostgreSQL, a row without a distance by <-> is the farthest, unless NULLS is given. */
-static void place_null_distances(struct item *term)
-{
-    const struct expr *x = term->expr;
-
-    if (x->kind != EXPR_CALL || !x->name || strcmp(x->name, "<->") != 0 || term->nulls_first ||
-        term->nulls_last)
-        return;
-    term->nulls_first = term->descending;
-    term->nulls_last = !term->descending;
-}
-
 void sdb__resolve_order(struct resolver *r, struct select *core)
 {
     const bool unnests =
@@ -148,7 +137,7 @@ void sdb__resolve_order(struct resolver *r, struct select *core)
         rest = rest->next;
         one.first->next = NULL;
         sdb__resolve_terms(r, core, &one, true);
-        if (r->p->status == SDB_OK) place_null_distances(one.first);
+        if (r->p->status == SDB_OK) sdb__type_distance_order(one.first, core);
         core->order = sdb__parse_append(core->order, one);
         is_decided = !unnests && r->p->status == SDB_OK && tells_all_apart(core, one.first->expr);
     }
@@ -223,6 +212,7 @@ void sdb__resolve_compound_order(struct resolver *r, struct select *select)
         }
         x->kind = EXPR_COLUMN;
         x->source = ORDER_SOURCE;
+        if (select->columns[column].is_distance) item_sort_as_distance(i);
         x->column = column;
         x->collation = select->columns[column].collation;
     }

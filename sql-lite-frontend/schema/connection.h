@@ -147,8 +147,7 @@ struct dump_state {
 struct sql_pragmas {
     unsigned disabled;              /* a bit for each sdb_feature that is off */
     uint16_t disabled_optimizations; /* enum optimization; this width leaves no padding */
-    uint8_t real_digits;            /* fp_digits; 0: the default of 15 */
-    uint8_t file_access;            /* enum file_access */
+    uint16_t file_access;           /* enum file_access; so does this */
     bool references;                /* foreign_keys */
     bool has_set_references;        /* otherwise `references` follows the dialect */
     bool exact_like;                /* case_sensitive_like */

@@ -4,6 +4,7 @@
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/schema/member_merge.h"
 #include "sql-lite-frontend/types/type_nested.h"
+#include "sql-lite-frontend/types/type_vector.h"
 #include "sql-lite-frontend/types/type_shape.h"
 #include "sql-lite-frontend/types/type_text_number.h"
 
@@ -145,6 +146,7 @@ void sdb__nested_coerce(struct parse *p, struct expr **at, struct strict to, boo
     struct strict from;
     struct expr *cast;
 
+    if (to.type == STRICT_LIST) sdb__type_vector_as_list(p, at, NULL);
     if (p->status != SDB_OK) return;
     from = sdb__expr_type(*at);
     if (strict_has_shape(to)) to = strict_of(STRICT_JSON);

@@ -47,34 +47,3 @@ void sdb__type_passed_params(struct parse *p, const struct items *results)
     if (kind != STATEMENT_INSERT && kind != STATEMENT_UPDATE) return;
     for (const struct item *i = results->first; i; i = i->next) keep_zone(p, i->expr);
 }
-
-/* `name` may be NULL, which stands for any. */
-static bool is_not_named(void *name, struct expr *x)
-{
-    if (x->kind != EXPR_NAME || !x->name) return true;
-    return name && (x->table || sdb__name_compare(x->name, name) != 0);
-}
-
-static bool may_be_position(struct expr *term, int64_t position)
-{
-    if (term->kind == EXPR_VALUE) return term->value.type == VALUE_INT && term->value.i == position;
-    return term->star || sdb__expr_walk(term, is_not_named, NULL);
-}
-
-bool sdb__choice_may_be_read(const struct select *core, const struct item *result, unsigned place)
-{
-    struct select readers = {.result.first = result->next, .where = core->where,
-                             .group = core->group, .having = core->having, .order = core->order};
-
-    if (result->expr->kind != EXPR_CASE && result->expr->kind != EXPR_CALL) return false;
-    for (const struct item *i = core->order.first; i; i = i->next)
-        if (may_be_position(i->expr, (int64_t)place + 1)) return true;
-    return result->name && (core->qualify || core->windows ||
-                            !sdb__select_walk(&readers, NULL, is_not_named, (void *)result->name));
-}
-
-void sdb__type_returned_params(struct parse *p, const struct select *core)
-{
-    (void)p;
-    (void)core;
-}

@@ -15,8 +15,5 @@
 void sdb__type_stored_params(struct parse *p, struct expr *x, enum strict_type type);
 /* For the results of any subquery. In a write, they may reach a text column. */
 void sdb__type_passed_params(struct parse *p, const struct items *results);
-void sdb__type_returned_params(struct parse *p, const struct select *core);
-/* Whether result number `place`, from 0, is a CASE or call that its select may sort or compare. */
-bool sdb__choice_may_be_read(const struct select *core, const struct item *result, unsigned place);
 
 #endif

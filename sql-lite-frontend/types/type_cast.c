@@ -9,13 +9,14 @@
 #include "sql-lite-frontend/types/decimal_math.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
+#include "sql-lite-frontend/types/type_vector.h"
 #include "sql-lite-frontend/types/typed_value.h"
 #include "sql-lite-frontend/types/written_time.h"
 
 void sdb__type_refuse(const struct typing *t, struct expr *x, const char *format, ...)
 {
     enum { MESSAGE_SIZE = 200 };
-    char *message = t->origin == TYPING_DEFINITION ? NULL : sdb__parse_array(t->p, MESSAGE_SIZE, 1);
+    char *message = t->origin == TYPING_LENIENT ? NULL : sdb__parse_array(t->p, MESSAGE_SIZE, 1);
     va_list list;
 
     if (!message) return;
@@ -265,7 +266,7 @@ void sdb__type_as_plain_time(struct parse *p, struct expr **at)
 void sdb__type_promote_assigned(struct parse *p, struct expr *x, struct strict column)
 {
     /* What the rules would refuse stays as it is, and the column checks the value. */
-    const struct typing t = {p, .origin = TYPING_DEFINITION};
+    const struct typing t = {p, .origin = TYPING_LENIENT};
 
     if (!strict_is_own(column)) return;
     if (x->kind == EXPR_CAST || (strict_is_datetime(column) && expr_is_arithmetic(x)))
@@ -295,6 +296,7 @@ void sdb__type_assigned_arithmetic(struct parse *p, struct expr **at, struct str
     const struct strict type = (*at)->strict;
     struct expr *call, *places;
 
+    if (column.type == STRICT_LIST) sdb__type_vector_as_list(p, at, NULL);
     if (strict_is_nested(type) && strict_is_nested(column)) sdb__nested_assign(p, at, column);
     if (column.type != STRICT_DECIMAL || !column.precision || type.type != STRICT_DECIMAL ||
         !(type.flags & DECIMAL_COMPUTED) || (type.precision && type.places <= column.places))

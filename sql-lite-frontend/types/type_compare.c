@@ -113,13 +113,11 @@ static void wrap_as_decimal(struct parse *p, struct expr **at)
     sdb__expr_set_type(p, *at, (struct strict){.type = STRICT_DECIMAL, .flags = TYPE_UNCERTAIN});
 }
 
-static bool may_be_infinite(const struct expr *x)
+/* TEXT affinity would not give a real its shortest text, which is the decimal that it means. */
+static bool may_be_real_operand(const struct expr *x)
 {
-    if (sdb__expr_is_literal(x)) {
-        const struct value v = sdb__expr_literal(x);
-
-        return v.type == VALUE_REAL && isinf(v.r);
-    }
+    if (sdb__expr_is_literal(x)) return sdb__expr_literal(x).type == VALUE_REAL;
+    if (strict_is_dynamic(sdb__expr_type(x)) && sdb__expr_affinity(x) < AFFINITY_TEXT) return true;
     return (x->kind == EXPR_PARAM || sdb__expr_type(x).type == STRICT_REAL) &&
            sdb__expr_affinity(x) < AFFINITY_NUMERIC;
 }
@@ -130,7 +128,7 @@ static void meet_decimal(const struct comparison *c, struct strict type, bool is
     struct parse *p = c->t->p;
     const bool checks = is_unknown && c->orders && !(type.flags & TYPE_UNCERTAIN);
 
-    if (may_be_infinite(*at) || (checks && (*at)->kind != EXPR_VALUE))
+    if (may_be_real_operand(*at) || (checks && (*at)->kind != EXPR_VALUE))
         sdb__operand_convert(p, at, type, checks ? check_of(c) : OPERAND_ACCEPTED);
     if ((*at)->kind == EXPR_VALUE)
         meet_literal(c, type, at);

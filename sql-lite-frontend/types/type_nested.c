@@ -197,7 +197,7 @@ static void type_nested_operator(const struct typing *t, struct expr *x, struct 
 
     if (x->kind == EXPR_IN || x->kind == EXPR_CASE || (x->op >= OP_EQ && x->op <= OP_IS_NOT)) {
         if (x->left) unify_compared(p, x);
-    } else if (appends_element(x) && t->origin != TYPING_DEFINITION) {
+    } else if (appends_element(x) && t->origin != TYPING_LENIENT) {
         sdb__type_refuse(t, x, "|| does not append to a list; use list_append(), or cast the list "
                          "to TEXT");
     } else if (x->op == OP_CONCAT && expr_is_text_literal(x->right) && !x->is_standard) {

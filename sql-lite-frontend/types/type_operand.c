@@ -149,6 +149,7 @@ static sdb_status call_operand_conversion(const struct call *call, const struct 
     if (out->type == VALUE_NULL || (out->type == VALUE_TEXT && !out->size)) return SDB_OK;
     status = convert_operand_value(call->arena, how->type, out);
     if (status != SDB_END) return status;
+    if (sdb__call_loads_dump(call)) return SDB_OK;
     return how->check == OPERAND_REFUSED ? refuse_operand(how->type, out) : SDB_OK;
 }
 

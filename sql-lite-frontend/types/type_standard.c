@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
-#include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/value/real_text.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
@@ -256,42 +256,46 @@ static void convert_escapes(struct parse *p, struct expr **at, struct strict to,
 
 /* ---- numbers as text ---------------------------------------------------------------------- */
 
-/* The fewest digits that read back as the same real, with an exponent below 1e-4 and from 1e16. */
 static sdb_status real_as_text(const struct call *call, const struct value *const *args,
                                unsigned count, struct value *out)
 {
-    enum { DIGITS_MAX = 17 };
-    struct value back = value_null();
-    char *text;
-    int digits = 0, size = 0;
-    long power;
+    char text[REAL_TEXT_MAX];
 
     (void)count;
     *out = *args[0];
     if (out->type != VALUE_REAL) return SDB_OK;
-    text = sdb__arena_alloc(call->arena, NUMERAL_MOST);
-    if (!text) return SDB_NOMEM;
-    while (digits < DIGITS_MAX && (!digits || sdb__value_double(&back) != out->r)) {
-        size = c_snprintf(text, NUMERAL_MOST, "%.*e", digits++, out->r);
-        (void)sdb__numeral_read(text, (size_t)size, &back);
-    }
-    power = isfinite(out->r) ? strtol(strchr(text, 'e') + 1, NULL, 10) : DIGITS_MAX;
-    if (power >= -4 && power < 16)
-        size = c_snprintf(text, NUMERAL_MOST, "%.*f",
-                          digits - power > 1 ? digits - (int)power - 1 : 1, out->r);
-    *out = value_text(text, (size_t)size);
-    return SDB_OK;
+    *out = value_text(text, sdb__real_write_standard(text, out->r));
+    return sdb__value_keep(call->arena, out);
 }
 
-/* For a value that becomes text. SQLite's conversion would keep 15 digits. */
+/* For a value that becomes text. SQLite's conversion does not give the shortest one. */
 static void keep_digits_in_text(struct parse *p, struct expr **at)
 {
     static const struct function f = {.name = "REAL_AS_TEXT", 1, 1, PURE, real_as_text};
 
     make_literal_exact(p, *at);
     if ((*at)->kind == EXPR_PARAM) sdb__type_param_as_text(p, *at);
-    if (sdb__expr_type(*at).type == STRICT_REAL)
+    if (sdb__expr_type(*at).type == STRICT_REAL ||
+        (has_any_type(*at) && (*at)->kind != EXPR_PARAM && (*at)->kind != EXPR_VALUE &&
+         sdb__expr_affinity(*at) != AFFINITY_TEXT))
         *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
+}
+
+static sdb_status real_as_json(const struct call *call, const struct value *const *args,
+                               unsigned count, struct value *out)
+{
+    *out = *args[0];
+    if (out->type != VALUE_REAL || !isfinite(out->r)) return SDB_OK;
+    TRY(real_as_text(call, args, count, out));
+    out->subtype = SUBTYPE_JSON;
+    return SDB_OK;
+}
+
+static void keep_digits_in_json(struct parse *p, struct expr **at)
+{
+    static const struct function f = {.name = "REAL_AS_JSON", 1, 1, PURE, real_as_json};
+
+    *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
 }
 
 /* ---- before the other rules --------------------------------------------------------------- */
@@ -350,7 +354,7 @@ static void check_integer_arguments(const struct typing *t, const struct expr *x
 {
     static const struct function f = {.name = "NUMERIC_TEXT", 1, 1, PURE, check_numeric_text,
                                       .only_checks = true};
-    unsigned bits = t->origin == TYPING_DEFINITION ? 0 : x->function->integer_args;
+    unsigned bits = t->origin == TYPING_LENIENT ? 0 : x->function->integer_args;
 
     for (struct item *i = x->list.first; i && bits; i = i->next, bits >>= 1) {
         if (!(bits & 1) || !may_be_text(t->p, i->expr)) continue;
@@ -375,11 +379,15 @@ static void convert_arguments(const struct typing *t, struct expr *x)
     }
     for (struct item *i = x->list.first; i && sdb__expr_calls(x, " concat concat_ws "); i = i->next)
         keep_digits_in_text(t->p, &i->expr);
+    if (sdb__expr_calls(x, " group_concat string_agg "))
+        keep_digits_in_text(t->p, &x->list.first->expr);
     if (sdb__expr_calls(x, " group_concat string_agg ") && first->strict.type == STRICT_BOOLEAN)
         sdb__expr_coerce(t->p, &x->list.first->expr, strict_of(STRICT_TEXT));
     for (struct item *i = x->list.first; i && sdb__expr_builds_json(x); i = i->next)
         if (i->expr->strict.type == STRICT_BOOLEAN || i->expr->strict.type == STRICT_DECIMAL)
             sdb__expr_coerce(t->p, &i->expr, strict_of(STRICT_JSON));
+        else if (certain_type(i->expr) == STRICT_REAL)
+            keep_digits_in_json(t->p, &i->expr);
     for (const struct item *i = x->list.first; i; i = i->next)
         if (i->expr->kind == EXPR_COLLATE && !i->expr->was_column &&
             (x->function == &sdb__function_exact_like ||

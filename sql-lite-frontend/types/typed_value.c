@@ -9,6 +9,7 @@
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/text/json.h"
+#include "engine/value/real_text.h"
 #include "sql-lite-frontend/types/decimal_math.h"
 #include "sql-lite-frontend/types/nested_value.h"
 
@@ -92,7 +93,8 @@ sdb_status sdb__decimal_from_value(struct arena *arena, const struct value *v, s
 {
     struct value text = without_outer_space(*v);
 
-    if (value_is_number(v)) TRY(sdb__value_to_text(arena, v, &text));
+    TRY(sdb__real_to_shortest(arena, &text));
+    if (text.type == VALUE_INT) TRY(sdb__value_to_text(arena, v, &text));
     if (sdb__decimal_read(text.data, text.type == VALUE_TEXT ? text.size : 0, out)) return SDB_OK;
     return sdb__fail_conversion(v, strict_of(STRICT_DECIMAL));
 }
@@ -127,11 +129,12 @@ static sdb_status cast_to_decimal(struct arena *arena, struct strict to, struct 
     struct value given = *v;
     struct decimal d;
 
-    if (v->type == VALUE_REAL && to.precision) /* all of its digits count, not only 15 */
+    if (v->type == VALUE_REAL && to.precision)
         given = value_text(text, (size_t)c_snprintf(text, sizeof text, "%.0fe-%d",
                                                     round(v->r * pow(10, to.places)), to.places));
-    else if (value_is_number(v))
+    else if (v->type == VALUE_INT)
         TRY(sdb__value_to_text(arena, v, &given));
+    TRY(sdb__real_to_shortest(arena, &given));
     if (given.type != VALUE_TEXT || !sdb__decimal_read(given.data, given.size, &d)) return SDB_END;
     if (to.precision &&
         (!sdb__decimal_rescale(&d, to.places, DECIMAL_HALF_UP) || d.count > to.precision))

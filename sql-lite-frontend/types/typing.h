@@ -15,7 +15,7 @@ enum { REAL_EXACT_DIGITS = 15 }; /* a real keeps any decimal number with so many
 enum typing_origin {
     TYPING_STATEMENT, /* it fails the statement */
     TYPING_STORED,    /* it fails when evaluated, so that a view or table can still be opened */
-    TYPING_DEFINITION /* the operation keeps SQLite's meaning */
+    TYPING_LENIENT    /* the operation keeps SQLite's meaning */
 };
 
 struct typing {

@@ -28,7 +28,7 @@ check "equal keys" "two rows are equal" "CREATE TABLE t(at TIMESTAMP PRIMARY KEY
     INSERT INTO t VALUES($ten.5'); INSERT INTO t VALUES($ten.50')"
 check "a changed CHECK" "fails a CHECK" "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP,
     CHECK (nullif(a, b) IS NOT NULL)) STRICT; INSERT INTO t VALUES($ten.5', $ten.50')"
-check "a time as a number" "treats a time as a number" \
+check "a time as a number" "writes to it will fail" \
     "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, CHECK (b - a < 3600)) STRICT"
 check "a vector" "vector column" "CREATE TABLE t(v VECTOR(3)); INSERT INTO t VALUES('hello')"
 check "a missing number" "SERIAL column" "CREATE TABLE t(n SERIAL); INSERT INTO t VALUES(NULL)"

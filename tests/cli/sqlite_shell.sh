@@ -246,7 +246,7 @@ query="SELECT max(name) FROM csv('copy')"
 run "$sdb" odd.sdb "$query" "$query" "SELECT writefile('copy', readfile('turned.csv'))" "$query"
 like "$out" "*cy" "columns of a file are looked up each time, however often the query comes"
 run "$sdb" odd.sdb "SELECT 'a' REGEXP '('"
-like "$status:$err" "1:*( is not a valid regular expression: *" "a pattern that is none is told"
+like "$status:$err" "1:*invalid regular expression at offset 1: *" "a pattern that is none is told"
 printf 'a,b\n"x' >open.csv
 run "$sdb" odd.sdb "SELECT * FROM csv('open.csv')"
 like "$status:$err" "1:*open.csv cannot be read as a table: line 2: *" \

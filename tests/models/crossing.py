@@ -58,9 +58,7 @@ def is_right(step, source, refusal, output):
                   source)
     if "EXPLAIN" in step.sql:
         return answer in output and not output.startswith("sdb: ")
-    # The tests of each exporter cover this warning.
-    rows = [line for line in output.splitlines() if "does not keep the type" not in line]
-    return cells(rows) == cells(answer.split(";") if answer else [])
+    return cells(output.splitlines()) == cells(answer.split(";") if answer else [])
 
 
 def check_steps(command, work):

@@ -79,9 +79,27 @@ static void call(const struct scope *s, int deep)
     add("%s", calls[which][0] == 'C' ? (dice(2) ? " AS TEXT)" : " AS INTEGER)") : ")");
 }
 
+/* SQLite 3.40 writes a real with 15 digits, so each quotient is an integer or has few digits. */
+static void arithmetic(const struct scope *s, int deep)
+{
+    static const char *const operators[] = {"+", "-", "*", "||", "%%"};
+    static const char *const divisors[] = {"2", "-4", "2.0", "'2.0'", "0.5", "0", "'a'", "NULL"};
+    const unsigned way = dice(sizeof operators / sizeof *operators + 1);
+    const bool divides = way == sizeof operators / sizeof *operators;
+    const bool divides_integers = divides && dice(2);
+
+    add("%s", divides_integers ? "(CAST(" : "(");
+    expression(s, deep - 1);
+    add(divides_integers ? " AS INT)/CAST(" : divides ? "/ " : operators[way], 0);
+    if (divides && !divides_integers)
+        add("%s", divisors[dice(sizeof divisors / sizeof *divisors)]);
+    else
+        expression(s, deep - 1);
+    add("%s", divides_integers ? " AS INT))" : ")");
+}
+
 static void expression(const struct scope *s, int deep)
 {
-    static const char *const operators[] = {"+", "-", "*", "||", "%%", "/"};
     unsigned way = deep > 0 ? dice(14) : dice(8);
 
     if (way < 6) {
@@ -89,11 +107,7 @@ static void expression(const struct scope *s, int deep)
     } else if (way < 8) {
         literal();
     } else if (way < 10) {
-        add("(");
-        expression(s, deep - 1);
-        add(operators[dice(sizeof operators / sizeof *operators)], 0);
-        expression(s, deep - 1);
-        add(")");
+        arithmetic(s, deep);
     } else if (way < 12) {
         call(s, deep);
     } else if (way == 12) {

@@ -26,7 +26,8 @@ int dump_options_check(const struct tool *tool, const struct args *args, enum ro
 static bool is_mdb_file(const char *path, const sdb_import_options *given)
 {
     const sdb_import_options options = {.size = sizeof options, .flags = SDB_IMPORT_ANY_BYTES,
-                                        .codec = given->codec, .encoding = given->encoding,
+                                        .codec = given->codec,
+                                        .encoding_name = given->encoding_name,
                                         .temp_folder = given->temp_folder};
     sdb_input *input = NULL;
     const bool is_mdb =

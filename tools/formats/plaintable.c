@@ -298,12 +298,14 @@ bool plaintable_is_standard(const char *definition)
     return sdb__dialect_is_standard(definition, strchr(definition, 0), false);
 }
 
-bool plaintable_has_vector_column(const char *definition)
+bool plaintable_has_checked_column(const char *definition)
 {
     struct piece p = piece_at(definition);
 
     while (*p.begin && *p.begin != '(') p = after(p);
-    return sdb__embedding_mentions_checked_type(definition) && !has_option(after_all(p), "strict");
+    return (sdb__embedding_mentions_checked_type(definition) || strcasestr(p.begin, "serial") ||
+            strcasestr(p.begin, "geography")) &&
+           !has_option(after_all(p), "strict");
 }
 
 void plaintable_write_entry(struct bytebuf *out, const char *name, const char *definition)

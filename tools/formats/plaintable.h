@@ -13,10 +13,10 @@ void plaintable_write_entry(struct bytebuf *out, const char *name, const char *d
 void plaintable_write_definition_query(struct bytebuf *out, const char *name);
 bool plaintable_is_materialized(const char *definition);
 /*
- * Whether a CREATE TABLE may have a vector column without being STRICT. In SQLite and in earlier
- * releases such a column holds any value, so its rows are copied under ignore_check_constraints.
+ * Whether a CREATE TABLE may have a vector, SERIAL or geography column without being STRICT. In
+ * SQLite such a column holds any value, so its rows are copied under ignore_check_constraints.
  */
-bool plaintable_has_vector_column(const char *definition);
+bool plaintable_has_checked_column(const char *definition);
 /* Whether a definition is in the standard dialect, and so would mean something else in SQLite. */
 bool plaintable_is_standard(const char *definition);
 #define PLAINTABLE_STANDARD_MESSAGE                                                                \

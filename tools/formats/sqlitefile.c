@@ -338,11 +338,11 @@ static int copy_rows(struct copy *c, const char *table, bool keeps_rowids)
 
 static int copy_table_rows(struct copy *c, const struct object *table)
 {
-    const bool has_vectors = c->import && plaintable_has_vector_column(table->sql);
-    int done = has_vectors ? run(c, "PRAGMA ignore_check_constraints = ON") : STATUS_DONE;
+    const bool is_checked = c->import && plaintable_has_checked_column(table->sql);
+    int done = is_checked ? run(c, "PRAGMA ignore_check_constraints = ON") : STATUS_DONE;
 
     if (!done) done = copy_rows(c, table->name, true);
-    return !done && has_vectors ? run(c, "PRAGMA ignore_check_constraints = OFF") : done;
+    return !done && is_checked ? run(c, "PRAGMA ignore_check_constraints = OFF") : done;
 }
 
 int sqlitefile_copy_query(struct copy *c, const char *select, const char *insert)

@@ -10,8 +10,9 @@ const { PRELUDE, collect, newFolder, newPath, open, runNode } = require('./helpe
 
 function setUp(t) {
   const file = path.join(newFolder(), 'a.csv');
-  fs.writeFileSync(file, 'a\n1\n2\n3\n4\nNA\n');
-  return { db: open(t, newPath(), { fileAccess: true }), file, query: `SELECT a FROM '${file}'` };
+  fs.writeFileSync(file, 'a,z\n1,1\n2,2\n3,3\n4,4\n5\n');
+  const query = `SELECT a FROM read_csv('${file}', pad_rows = true)`;
+  return { db: open(t, newPath(), { fileAccess: true }), file, query };
 }
 
 async function warningsOf(action) {
@@ -38,11 +39,11 @@ test('each run of a statement emits its warning once', async t => {
     () => collect(statement.iterateAsync()),
     () => db.exec(query),
     () => db.execAsync(query),
-    () => throws(() => db.prepare(`SELECT b FROM '${file}'`), /no such column/),
+    () => throws(() => db.prepare(query.replace('a', 'b')), /no such column/),
   ]) {
     const seen = await warningsOf(action);
     deepEqual(seen.map(({ name, code }) => [name, code]), [['SdbWarning', 'SDB_WARNING']]);
-    match(seen[0].message, /"NA"/);
+    match(seen[0].message, /short row/);
   }
   fs.writeFileSync(file, 'a\n1\n');
   deepEqual(await warningsOf(() => deepEqual(statement.all(), [{ a: 1 }])), []);

@@ -14,15 +14,18 @@ import sdb
 import sdb.asyncio
 from support import DatabaseTest, needs
 
-MOSTLY_NUMBERS = "a\n1\n2\n3\n4\nNA\n"
+OLD_DUMP = """PRAGMA loading_dump = ON; BEGIN;
+    CREATE TABLE old(id SERIAL); INSERT INTO old VALUES (NULL); COMMIT"""
+WITH_SHORT_ROW = "a,z\n1,1\n2,2\n3,3\n4,4\n5\n"
 
 
 class WarningTest(DatabaseTest):
     def setUp(self):
         super().setUp()
         self.file = pathlib.Path(self.folder, "a.csv")
-        self.file.write_text(MOSTLY_NUMBERS)
-        self.query = f"SELECT a FROM '{self.file}'"
+        self.file.write_text(WITH_SHORT_ROW)
+        self.source = f"read_csv('{self.file}', pad_rows = true)"
+        self.query = f"SELECT a FROM {self.source}"
 
     @contextlib.contextmanager
     def warns(self, *parts):
@@ -38,7 +41,7 @@ class WarningTest(DatabaseTest):
 
     def test_each_run_warns_of_the_current_file(self):
         for _ in range(3):
-            with self.warns('"NA"'):
+            with self.warns("short row"):
                 self.assertEqual(len(self.db.execute(self.query).fetchall()), 5)
         self.file.write_text("a\n1\n")
         with self.warns():
@@ -49,35 +52,26 @@ class WarningTest(DatabaseTest):
             CREATE TABLE t(at TIMESTAMP PRIMARY KEY) STRICT;
             INSERT INTO t VALUES ('2024-01-01 10:00:00');
             INSERT INTO t VALUES ('2024-01-01 10:00:00.000'); COMMIT"""
-        with self.warns("two rows are equal", '"NA"'):
+        with self.warns("two rows are equal", "short row"):
             self.db.executescript(f"{script}; {self.query}")
 
     def test_a_pattern_finds_new_files(self):
         self.file.write_text("a\n1\n")
-        query = f"SELECT count(*) FROM '{self.folder}/*.csv'"
+        query = f"SELECT count(*) FROM read_csv('{self.folder}/*.csv', pad_rows = true)"
         self.assertEqual(self.value(query), 1)
-        self.file.with_name("b.csv").write_text(MOSTLY_NUMBERS)
-        with self.warns('"NA"'):
+        self.file.with_name("b.csv").write_text(WITH_SHORT_ROW)
+        with self.warns("short row"):
             self.assertEqual(self.db.execute(query).fetchone(), (6,))
 
     def test_each_way_to_run_a_statement_warns_once(self):
-        with self.warns("SERIAL", '"NA"'):
-            self.db.executescript(f"CREATE TABLE t(id SERIAL, a, b); {self.query}; {self.query}")
-        with self.warns('"NA"'):
-            self.db.executemany(f"INSERT INTO t SELECT ?, a, 0 FROM '{self.file}'", [[1], [2]])
-        self.file.write_text('a,b,c\n1,2,"x\n3,4,y"\n')
-        with self.warns("look like rows"):
-            self.db.execute(f"COPY t FROM '{self.file}' (HEADER)")
-        with self.warns("look like rows"):
-            self.db.cypher(f"LOAD CSV FROM '{self.file.as_posix()}' AS row RETURN row")
-
-    def test_documents_warn(self):
-        notes = self.db.collection("notes")
-        notes.create_index({"t": "text"})
-        with self.warns("language"):
-            notes.insert_many([{"t": "tea", "language": "dutch"}, {"language": "french"}])
-        with self.warns("BM25"):
-            list(notes.find({"$text": {"$search": "tea"}}, {"s": {"$meta": "textScore"}}))
+        with self.warns("SERIAL", "short row"):
+            self.db.executescript(f"{OLD_DUMP}; {self.query}; {self.query}")
+        self.db.execute("CREATE TABLE t(id, a, b)")
+        with self.warns("short row"):
+            self.db.executemany(f"INSERT INTO t SELECT ?, a, 0 FROM {self.source}", [[1], [2]])
+        self.file.write_text("a,b,c\n1,2\n")
+        with self.warns("short row"):
+            self.db.execute(f"COPY t FROM '{self.file}' (HEADER, PAD_ROWS)")
 
     def test_a_filter_raises_after_the_statement_has_run(self):
         self.db.execute("CREATE TABLE t(a)")
@@ -90,23 +84,23 @@ class WarningTest(DatabaseTest):
                 self.db.execute(f"INSERT INTO t {self.query}")
             self.assertEqual(self.value("SELECT count(*) FROM t"), 0)
             with self.assertRaisesRegex(UserWarning, "SERIAL") as caught:
-                self.db.executescript(f"CREATE TABLE u(id SERIAL); INSERT INTO t {self.query}")
-            self.assertIn('"NA"', caught.exception.__notes__[0])
+                self.db.executescript(f"{OLD_DUMP}; INSERT INTO t {self.query}")
+            self.assertIn("short row", caught.exception.__notes__[0])
             self.assertEqual(self.value("SELECT count(*) FROM t"), 5)
 
     def test_an_error_stays_the_error(self):
-        query = f"SELECT b FROM '{self.file}'"
-        with self.warns('"NA"'), self.assertRaises(sdb.OperationalError):
+        query = f"SELECT b FROM {self.source}"
+        with self.warns("short row"), self.assertRaises(sdb.OperationalError):
             self.db.execute(query)
         with warnings.catch_warnings(action="error"):
             with self.assertRaisesRegex(sdb.OperationalError, "no such column") as caught:
                 self.db.execute(query)
-        self.assertIn('"NA"', caught.exception.__notes__[0])
+        self.assertIn("short row", caught.exception.__notes__[0])
 
     def test_asyncio_warns_at_the_await(self):
         async def main():
             async with sdb.asyncio.connect(self.path) as db:
-                with self.warns('"NA"'):
+                with self.warns("short row"):
                     await db.execute(self.query)
                 with warnings.catch_warnings(action="error"):
                     with self.assertRaises(sdb.DatabaseWarning):
@@ -119,11 +113,11 @@ class WarningTest(DatabaseTest):
     def test_frames_warn_once(self):
         import pandas
 
-        with self.warns('"NA"'):
+        with self.warns("short row"):
             self.db.execute(self.query).df()
-        with self.warns('"NA"'):
+        with self.warns("short row"):
             self.db.execute(self.query + " WHERE 0").to_arrow()
-        with self.warns('"NA"'):
+        with self.warns("short row"):
             pandas.read_sql(self.query, self.db)
 
     @needs("pyarrow")
@@ -166,7 +160,7 @@ class WarningTest(DatabaseTest):
         engine = sqlalchemy.create_engine(f"sdb:///{self.path}")
         self.addCleanup(engine.dispose)
         with engine.connect() as connection:
-            with self.warns('"NA"'):
+            with self.warns("short row"):
                 connection.execute(sqlalchemy.text(self.query))
             with warnings.catch_warnings(action="error"), self.assertRaises(sdb.DatabaseWarning):
                 connection.execute(sqlalchemy.text(self.query))
@@ -179,7 +173,7 @@ class WarningTest(DatabaseTest):
         async def main():
             engine = sqlalchemy.ext.asyncio.create_async_engine(f"sdb+asyncio:///{self.path}")
             async with engine.connect() as connection:
-                with self.warns('"NA"'):
+                with self.warns("short row"):
                     await connection.execute(sqlalchemy.text(self.query))
             await engine.dispose()
 
@@ -193,6 +187,6 @@ class WarningTest(DatabaseTest):
                 DATABASES={"default": {"ENGINE": "sdb.django", "NAME": "test.sdb"}})
             django.setup()
             with warnings.catch_warnings(record=True) as seen:
-                django.db.connection.cursor().execute("SELECT a FROM 'a.csv'")
+                django.db.connection.cursor().execute("FROM read_csv('a.csv', pad_rows = 1)")
             print([(w.category.__name__, w.filename, w.lineno) for w in seen])
             """), "[('DatabaseWarning', '<string>', 7)]\n")

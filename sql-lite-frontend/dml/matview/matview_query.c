@@ -337,6 +337,7 @@ static sdb_status split_view(struct resolver *r, struct matview_query *out)
                         d->select->column_count);
     if (is_maintained) sdb__matview_check_resolved(r, d->select);
     TRY(r->p->status);
+    out->refusal = r->p->view_refusal;
     if (is_maintained) (void)sdb__select_walk(d->select, NULL, has_no_refusal, out);
     if (is_maintained) split_maintained(&s, r, d->select);
     else split_snapshot(&s, d->select);
@@ -354,7 +355,7 @@ sdb_status sdb__matview_query(struct arena *arena, const struct schema *schema,
     struct parse p;
     struct resolver r = {.p = &p, .schema = schema, .next_source = first_source, .guard = guard,
                          .only = resolver_only(view->database), .within = view->name,
-                         .at.queries = 1};
+                         .at.queries = 1, .view_queries = 1};
     size_t size;
 
     TRY(sdb__parse_statement(arena, view->text, strlen(view->text), &p, &size));

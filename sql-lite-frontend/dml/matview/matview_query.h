@@ -21,7 +21,7 @@ struct matview_query {
     unsigned group_terms;  /* the leading keys that GROUP BY or DISTINCT lists */
     unsigned drift;        /* DRIFT_ bits. With any, the input ends with its rows' identities. */
     bool join_may_fail;    /* for rows that another plan of the input would not test */
-    const char *refusal;   /* a type error that computing it raises; may be NULL */
+    const char *refusal;   /* the error that computing it raises; may be NULL */
 };
 
 /* Parses and splits a view. Its sources are numbered from `first_source`. `guard` may be NULL. */

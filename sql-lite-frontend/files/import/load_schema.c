@@ -272,7 +272,7 @@ static bool keep_member_exact(struct nested_field *member, struct strict before)
     return true;
 }
 
-/* A cast of a REAL member to DECIMAL would keep only 15 digits, unlike one of its JSON text. */
+/* A cast of a REAL member to DECIMAL would keep at most 17 digits, unlike one of its JSON text. */
 static sdb_status alter_through_json(struct table_load *load, unsigned column, const char *type)
 {
     struct sql_text text = start_alteration(load, " ALTER COLUMN ", column);

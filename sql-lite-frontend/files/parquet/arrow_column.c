@@ -5,7 +5,6 @@
 #include <assert.h>
 
 #include "engine/base/ascii.h"
-#include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
 #include "sql-lite-frontend/types/nested_value.h"
@@ -145,18 +144,12 @@ sdb_status sdb__arrow_column_settle(struct arrow_column *c, uint64_t rows)
     return widen_to_reals(c, rows);
 }
 
-/* The text of a real has 15 digits, so it must read back as the same number. */
 static sdb_status number_to_text(struct arrow_column *c, struct value *v)
 {
     const struct value number = *v;
-    const char *text;
 
     sdb__arena_reset(&c->texts);
-    TRY(sdb__value_to_text(&c->texts, &number, v));
-    if (number.type == VALUE_INT) return SDB_OK;
-    text = sdb__string_keep(&c->texts, v->data, v->size);
-    if (!text) return SDB_NOMEM;
-    return c_strtod(text, NULL) == number.r ? SDB_OK : fail_inexact(c);
+    return sdb__value_to_text(&c->texts, &number, v);
 }
 
 static sdb_status add_bytes(struct arrow_column *c, struct value v, uint64_t row)

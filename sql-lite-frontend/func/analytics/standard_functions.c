@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "engine/base/clock.h"
+#include "engine/value/real_text.h"
 #include "sql-lite-frontend/func/analytics/analytics.h"
 #include "sql-lite-frontend/func/json_document.h"
 #include "sql-lite-frontend/schema/standard_table.h"
@@ -161,11 +162,27 @@ static sdb_status f_standard_hex(SCALAR_PARAMS)
 }
 
 /* SQLite's printf() would stop at a conversion that it does not know. */
+/* Replaces a real by its text in the standard dialect. */
+static sdb_status point_to_text(struct arena *arena, const struct value **arg)
+{
+    struct value *text;
+
+    if ((*arg)->type != VALUE_REAL) return SDB_OK;
+    text = sdb__arena_alloc(arena, sizeof *text + REAL_TEXT_MAX);
+    if (!text) return SDB_NOMEM;
+    *text = value_text(text + 1, sdb__real_write_standard((char *)(text + 1), (*arg)->r));
+    *arg = text;
+    return SDB_OK;
+}
+
 static sdb_status f_standard_printf(SCALAR_PARAMS)
 {
+    const struct value **given = sdb__arena_alloc(call->arena, count * sizeof *given);
     struct value format;
     unsigned needed = 1;
 
+    if (!given) return SDB_NOMEM;
+    for (unsigned i = 0; i < count; i++) given[i] = args[i];
     if (args_have_null(args, count)) return SDB_OK;
     for (unsigned i = 0; i < count; i++)
         if (value_is_bytes(args[i]) && text_to_nul(*args[i]).size < args[i]->size)
@@ -173,13 +190,16 @@ static sdb_status f_standard_printf(SCALAR_PARAMS)
     TRY(sdb__args_texts(call, args, 1, &format));
     for (uint32_t i = 0; i < format.size; i++) {
         if (format.data[i] != '%') continue;
-        while (++i < format.size && strchr("-+ #,.*l0123456789", format.data[i])) {}
+        while (++i < format.size && strchr("-+ #,.*l0123456789", format.data[i]))
+            needed += format.data[i] == '*';
         if (i == format.size || !strchr("%diuxXofeEgGs", format.data[i]))
             return FAIL_CALL(call, "'%.*s' has an unsupported conversion", TEXT_SHOWN(format));
+        if (format.data[i] == 's' && needed < count)
+            TRY(point_to_text(call->arena, &given[needed]));
         needed += format.data[i] != '%';
     }
     if (count < needed) return FAIL_CALL(call, "'%.*s' needs more arguments", TEXT_SHOWN(format));
-    return call_sqlite(call, args, count, out);
+    return call_sqlite(call, given, count, out);
 }
 
 static void bind_printf(struct parse *p, struct expr *x)
@@ -202,10 +222,14 @@ static sdb_status f_format_braces(SCALAR_PARAMS)
         const bool is_brace = c == '{' || c == '}';
 
         piece = value_text(&format.data[i], 1);
-        if (c == '{' && after == '}' && next < count)
-            TRY(sdb__args_texts(call, &args[next++], 1, &piece));
-        else if (is_brace && after != c)
+        if (c == '{' && after == '}' && next < count) {
+            const struct value *arg = args[next++];
+
+            TRY(point_to_text(call->arena, &arg));
+            TRY(sdb__args_texts(call, &arg, 1, &piece));
+        } else if (is_brace && after != c) {
             return FAIL_CALL(call, "%s", "only {} is supported, once for each argument");
+        }
         TRY(sdb__grown_add(call, &text, piece.data, piece.size));
         i += is_brace;
     }
@@ -214,10 +238,15 @@ static sdb_status f_format_braces(SCALAR_PARAMS)
     return SDB_OK;
 }
 
+/* A real is left to point_to_text. */
 static void bind_as_texts(struct parse *p, struct expr *x)
 {
-    for (struct item *i = x->list.first; i; i = i->next)
-        sdb__expr_coerce(p, &i->expr, strict_of(STRICT_TEXT));
+    for (struct item *i = x->list.first; i; i = i->next) {
+        const struct strict type = sdb__expr_type(i->expr);
+
+        if (type.type != STRICT_REAL && !strict_is_dynamic(type))
+            sdb__expr_coerce(p, &i->expr, strict_of(STRICT_TEXT));
+    }
 }
 
 /* The edit distance in bytes, from one row of the usual table at a time. */
@@ -277,7 +306,7 @@ static const struct function standard_functions[] = {
     {PURE_SCALAR("cbrt", 1, 1, f_cbrt, STRICT_REAL), .drifts_from = 1},
     {PURE_SCALAR("divide", 2, 2, f_divide, 0), .bind = bind_divide},
     {PURE_SCALAR("format", 1, ARGS_MOST, f_format_braces, STRICT_TEXT), .bind = bind_as_texts},
-    {PURE_SCALAR("hex", 1, 1, f_standard_hex, STRICT_TEXT), .text_args = 1},
+    {PURE_SCALAR("hex", 1, 1, f_standard_hex, STRICT_TEXT)},
     {PURE_SCALAR("isfinite", 1, 1, f_isfinite, STRICT_BOOLEAN)},
     {PURE_SCALAR("isinf", 1, 1, f_isinf, STRICT_BOOLEAN)},
     {PURE_SCALAR("json_extract_string", 2, 2, sdb__json_extract_string, STRICT_TEXT)},
@@ -286,7 +315,7 @@ static const struct function standard_functions[] = {
     {PURE_SCALAR("log", 1, 2, f_checked_math, STRICT_REAL), .drifts_from = 1},
     {PURE_SCALAR("log10", 1, 1, f_checked_math, STRICT_REAL), .drifts_from = 1},
     {PURE_SCALAR("log2", 1, 1, f_checked_math, STRICT_REAL), .drifts_from = 1},
-    {PURE_SCALAR("lower", 1, 1, f_change_case, STRICT_TEXT), .text_args = 1, .drifts_from = 1},
+    {PURE_SCALAR("lower", 1, 1, f_change_case, STRICT_TEXT), .drifts_from = 1},
     {PURE_SCALAR("pow", 2, 2, f_checked_math, STRICT_REAL), .drifts_from = 1},
     {PURE_SCALAR("power", 2, 2, f_checked_math, STRICT_REAL), .drifts_from = 1},
     {PURE_SCALAR("printf", 1, ARGS_MOST, f_standard_printf, STRICT_TEXT), .bind = bind_printf},
@@ -294,7 +323,7 @@ static const struct function standard_functions[] = {
     {PURE_SCALAR("round", 1, 2, f_standard_round, 0), .bind = bind_round},
     {PURE_SCALAR("sqrt", 1, 1, f_checked_math, STRICT_REAL)},
     {PURE_SCALAR("typeof", 1, 1, f_standard_typeof, STRICT_TEXT), .bind = bind_typeof},
-    {PURE_SCALAR("upper", 1, 1, f_change_case, STRICT_TEXT), .text_args = 1, .drifts_from = 1},
+    {PURE_SCALAR("upper", 1, 1, f_change_case, STRICT_TEXT), .drifts_from = 1},
     {PURE_SCALAR("xor", 2, 2, f_xor, STRICT_INTEGER)},
     {.name = NULL},
 };

@@ -10,14 +10,15 @@
 #include "sql-lite-frontend/dml/matview.h"
 #include "sql-lite-frontend/exec/nested.h"
 #include "sql-lite-frontend/legacy/ddl/compare_stored.h"
+#include "sql-lite-frontend/legacy/ddl/dump_dates.h"
 #include "sql-lite-frontend/legacy/dml/dump_rows.h"
 #include "sql-lite-frontend/legacy/resolve/refused_definitions.h"
 #include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/checked_column.h"
 
-static sdb_status check_vectors(struct sdb_sql *sql, const struct table *table,
-                                const struct column *column)
+static sdb_status check_stored_values(struct sdb_sql *sql, const struct table *table,
+                                      const struct column *column, enum column_check check)
 {
     struct sql_text text = {.allocator = sql->allocator};
     struct arena arena = {.allocator = sql->allocator};
@@ -31,7 +32,7 @@ static sdb_status check_vectors(struct sdb_sql *sql, const struct table *table,
     TRY(sdb__nested_prepare(sql, &text, &rows));
     while ((status = nested_next(rows)) == SDB_OK) {
         sdb__arena_reset(&arena);
-        status = sdb__vector_column_check(column, &arena, *stmt_value_at(rows, 0));
+        status = sdb__column_run_check(check, column, &arena, *stmt_value_at(rows, 0));
         if (status == SDB_END) status = SDB_CONSTRAINT;
         if (status != SDB_OK) break;
     }
@@ -81,12 +82,16 @@ static sdb_status check_table(sdb_stmt *host, const struct table *table)
         return sdb__matview_check_as_new(&host->run, table);
     }
     TRY(check_expiry(&host->arena, table->spec));
+    TRY(sdb__dump_check_dates(host->sql, table));
     parse_init(&p, &host->arena, table->text);
     if (sdb__refused_find(&p, host->sql->schema, table)) return SDB_CONSTRAINT;
     TRY(p.status);
-    for (unsigned i = 0; i < table->column_count; i++)
-        if (column_checks_vectors(&table->columns[i]))
-            TRY(check_vectors(host->sql, table, &table->columns[i]));
+    for (unsigned i = 0; i < table->column_count; i++) {
+        enum column_check check;
+
+        TRY(sdb__column_find_check(&host->arena, host->sql->schema, table, i, &check));
+        if (check) TRY(check_stored_values(host->sql, table, &table->columns[i], check));
+    }
     return table->spec ? SDB_OK : check_constraints(&host->run, table);
 }
 

@@ -48,9 +48,9 @@ static struct expr *resolve_leniently(struct resolver *r, struct select *over, c
             plain[i].strict = strict_of(STRICT_TEXT);
     }
     source->columns = plain;
-    r->has_digit_booleans = true;
+    r->is_lenient = true;
     resolved = sdb__resolve_definition(r, over, x);
-    r->has_digit_booleans = false;
+    r->is_lenient = false;
     source->columns = typed;
     for (unsigned i = 0; i < source->column_count; i++) typed[i].used |= plain[i].used;
     return resolved;

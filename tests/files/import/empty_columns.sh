@@ -88,7 +88,8 @@ for setting in sqlite:import standard:copy; do
         "SELECT sum(v <> 'true'), sum('true' IS v), sum(v IS NOT 'true'),
                 sum(CASE v WHEN 'true' THEN 10 WHEN 'false' THEN 1 END) FROM t"
     like "$(load infinite prices)" '*cannot become DECIMAL*' "$way: trailing zeros are not dropped"
-    gives 'ANY;5.5 Inf -Inf' "infinity does not become a decimal" "$type" "$values"
+    if [ "$dialect" = standard ]; then inf=inf; else inf=Inf; fi
+    gives "ANY;5.5 $inf -$inf" "infinity does not become a decimal" "$type" "$values"
     load infinite mixed
     gives 'TEXT;5.5 Inf -Inf 10115 SW1A 1AA' "or a finite number in text" "$type" "$values"
     load truth words truth

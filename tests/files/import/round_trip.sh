@@ -86,8 +86,8 @@ run "$sdb" t.sdb "CREATE TABLE wkt(g GEOGRAPHY, d DECIMAL(4, 1), l INTEGER[]);
     "SELECT group_concat(type, ' ') FROM pragma_table_info('wkt2')"
 like "$err:$out" ":*GEOGRAPHY DECIMAL*" "a geography that is stored as text stays one"
 run "$sdb" t.sdb "import finer.parquet --table wkt"
-like "$status:$err" '0:*column "d" is DECIMAL(3, 2) in the file, and is rounded to DECIMAL(4, 1)' \
-    "an import that rounds says so"
+like "$status:$err" '1:*column "d" is DECIMAL(4, 1), which cannot keep*DECIMAL(3, 2)*' \
+    "an import that would round fails"
 
 while IFS='|' read -r format value message; do
     case $formats in *$format*) ;; *) continue ;; esac

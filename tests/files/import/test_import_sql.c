@@ -256,7 +256,8 @@ END_TEST
 
 /* ---- warnings ----------------------------------------------------------------------------- */
 
-#define MOSTLY_NUMBERS "a\n1\n2\n3\n4\nNA\n"
+#define WITH_SHORT_ROW "a,z\n1,1\n2,2\n3,3\n4,4\n5\n"
+#define PADDED_FILE "read_csv(@, pad_rows = true)"
 
 static unsigned warning_count;
 static char last_warning[1024];
@@ -291,21 +292,23 @@ START_TEST(each_run_reports_the_warnings_of_the_current_file)
     sdb_stmt *stmt = NULL;
 
     sdb_sql_on_warning(sql, note_warning, NULL);
-    write_file(MOSTLY_NUMBERS);
-    OK(sdb_stmt_prepare(sql, with_path("SELECT a FROM read_csv(@)"), SDB_SQL_WHOLE, &stmt, NULL));
+    write_file(WITH_SHORT_ROW);
+    OK(sdb_stmt_prepare(sql, with_path("SELECT a FROM " PADDED_FILE), SDB_SQL_WHOLE, &stmt, NULL));
     ck_assert_uint_eq(take_warnings(), 1);
-    ck_assert_ptr_nonnull(strstr(last_warning, "\"NA\""));
+    ck_assert_ptr_nonnull(strstr(last_warning, "short row"));
     GIVES("CREATE TABLE replans(a)", "");
     ck_assert_uint_eq(warnings_of_run(stmt), 0);
     ck_assert_uint_eq(warnings_of_run(stmt), 1);
     write_file("a\n1\n");
     ck_assert_uint_eq(warnings_of_run(stmt), 0);
-    write_file(MOSTLY_NUMBERS);
+    write_file(WITH_SHORT_ROW);
     ck_assert_uint_eq(warnings_of_run(stmt), 1);
     sdb_stmt_free(stmt);
-    GIVES(with_path("CREATE TABLE t AS SELECT a FROM read_csv(@)"), "");
+    GIVES(with_path("CREATE TABLE t AS SELECT a FROM " PADDED_FILE), "");
     ck_assert_uint_eq(take_warnings(), 1);
-    OK(sdb_import_table(sql, path, "imported", NULL, NULL, NULL));
+    OK(sdb_import_table(sql, path, "imported", NULL,
+                        &(sdb_import_options){sizeof(sdb_import_options),
+                                              .flags = SDB_IMPORT_RAGGED}, NULL));
     ck_assert_uint_eq(take_warnings(), 1);
 }
 END_TEST
@@ -315,8 +318,8 @@ START_TEST(a_run_with_other_parameters_repeats_the_warnings)
     sdb_stmt *stmt = NULL;
 
     sdb_sql_on_warning(sql, note_warning, NULL);
-    write_file(MOSTLY_NUMBERS);
-    OK(sdb_stmt_prepare(sql, with_path("/* sdb:standard */ SELECT ? + 1 FROM read_csv(@)"),
+    write_file(WITH_SHORT_ROW);
+    OK(sdb_stmt_prepare(sql, with_path("/* sdb:standard */ SELECT ? + 1 FROM " PADDED_FILE),
                         SDB_SQL_WHOLE, &stmt, NULL));
     for (int run = 0; run < 3; run++) {
         OK(run % 2 ? sdb_stmt_bind_real(stmt, 1, 0.5) : sdb_stmt_bind_int(stmt, 1, 1));
@@ -338,17 +341,16 @@ START_TEST(widening_a_column_keeps_its_values)
     OK(load("t", NULL, defaults));
     GIVES("SELECT l[1], o.day FROM t",
           "9007199254740993|2020-01-31 00:00:00;0.5|2020-02-01 10:00:00");
-    ck_assert_uint_eq(take_warnings(), 2);
+    ck_assert_uint_eq(take_warnings(), 0);
     write_file("{\"l\":[],\"o\":{\"ok\":7}}");
-    OK(load("t", NULL, defaults));
-    ck_assert_uint_eq(take_warnings(), 1);
-    ck_assert_ptr_nonnull(strstr(last_warning, "may be rounded"));
+    ck_assert_int_eq(load("t", NULL, defaults), SDB_INVALID);
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "cannot keep the file's values"));
 }
 END_TEST
 
 static void count_file_warning(void *count, sdb_import_notice kind, const char *text)
 {
-    *(int *)count += kind == SDB_NOTICE_WARNING && strstr(text, "\"NA\"");
+    *(int *)count += kind == SDB_NOTICE_WARNING && strstr(text, "short row");
 }
 
 START_TEST(a_notice_callback_takes_the_warnings_of_files)
@@ -357,8 +359,8 @@ START_TEST(a_notice_callback_takes_the_warnings_of_files)
 
     sdb_sql_on_warning(sql, note_warning, NULL);
     OK(sdb_import_on_notice(sql, count_file_warning, &count));
-    write_file(MOSTLY_NUMBERS);
-    GIVES(with_path("SELECT count(*) FROM read_csv(@)"), "5");
+    write_file(WITH_SHORT_ROW);
+    GIVES(with_path("SELECT count(*) FROM " PADDED_FILE), "5");
     ck_assert(count == 1 && take_warnings() == 0);
     GIVES("PRAGMA loading_dump = ON; BEGIN; CREATE TABLE t(id SERIAL);"
           "INSERT INTO t VALUES (NULL); COMMIT", "");

@@ -24,18 +24,6 @@ static uint64_t rows_visited(const char *query, int64_t answer)
     return rows;
 }
 
-struct warnings {
-    const char *text;
-    unsigned count; /* of those that contain it */
-};
-
-static void count_warning(void *context, const char *message)
-{
-    struct warnings *warnings = context;
-
-    warnings->count += strstr(message, warnings->text) != NULL;
-}
-
 /* ---- settings ----------------------------------------------------------------------------- */
 
 START_TEST(optimizations_are_disabled_by_name)
@@ -214,26 +202,19 @@ START_TEST(a_quoted_number_is_compared_as_a_number)
 }
 END_TEST
 
-/* Release 0.5.0 stored the results of such definitions, and they must go on matching. */
-START_TEST(stored_results_keep_their_rules)
+START_TEST(stored_results_have_the_rules_of_queries)
 {
-    static const char view[] = "CREATE MATERIALIZED VIEW m AS SELECT id FROM t WHERE box.n > 8";
-
     DO(mixed_members);
-    GIVES("ALTER TABLE t ADD COLUMN g AS (box.n > 8); SELECT sum(g) FROM t", "2");
-    DO("CREATE INDEX small ON t(id) WHERE box.n < 8;"
-       "CREATE INDEX joined ON t((l::TEXT[] || box.n::TEXT));"
-       "CREATE INDEX cut ON t(substring(l::TEXT FROM '[0-9]+'))");
+    GIVES("ALTER TABLE t ADD COLUMN g AS (box.n > 8); SELECT sum(g) FROM t", "1");
+    DO("CREATE INDEX small ON t(id) WHERE box.n < 8");
+    BALKS("CREATE INDEX joined ON t((l::TEXT[] || box.n::TEXT))", "list_append");
+    BALKS("CREATE INDEX cut ON t(substring(l::TEXT FROM '[0-9]+'))", "must be a number");
     GIVES("SELECT id FROM t WHERE box.n < 8 AND id = 1", "1");
-    BALKS(view, "cast the member");
-    BALKS("CREATE MATERIALIZED VIEW m AS SELECT substring(l::TEXT FROM 'a+') FROM t", "no number");
-    DO("PRAGMA writable_schema = ON");
-    DO(view);
-    DO("PRAGMA writable_schema = OFF");
-    BALKS("INSERT INTO t(id, box) VALUES (3, '{\"n\":\"1\"}')", "cast the member");
+    BALKS("CREATE MATERIALIZED VIEW m AS SELECT substring(l::TEXT FROM 'a+') FROM t",
+          "must be a number");
+    DO("CREATE MATERIALIZED VIEW m AS SELECT id FROM t WHERE box.n > 8;"
+       "INSERT INTO t(id, box) VALUES (3, '{\"n\":\"1\"}')");
     GIVES("DELETE FROM t WHERE id = 1; FROM m; PRAGMA integrity_check", "2;ok");
-    DO("DROP MATERIALIZED VIEW m");
-    DO(view);
 }
 END_TEST
 
@@ -261,7 +242,7 @@ START_TEST(a_maintained_view_compares_members_as_its_query_does)
        "INSERT INTO t SELECT value, json_object('n', value + 100), '[9, \"x\"]' "
        "  FROM generate_series(1, 500);"
        "CREATE MATERIALIZED VIEW listed AS SELECT k FROM t WHERE 9 = ANY(l)");
-    BALKS("INSERT INTO t(l) VALUES ('[1, \"9\"]')", "cast the member");
+    GIVES("INSERT INTO t(l) VALUES ('[1, \"9\"]'); SELECT count(*) FROM listed", "501");
     DO("DROP MATERIALIZED VIEW listed; INSERT INTO t VALUES (0, '{\"n\":\"5\"}', '[\"7\"]');"
        "CREATE MATERIALIZED VIEW flags AS SELECT box.n, box.n < 8 AS b FROM t GROUP BY box.n;"
        "CREATE MATERIALIZED VIEW small AS SELECT box.n, sum(k) AS s FROM t GROUP BY box.n "
@@ -270,9 +251,8 @@ START_TEST(a_maintained_view_compares_members_as_its_query_does)
        "CREATE INDEX by_flag ON flags(b); CREATE INDEX by_sum ON small(s)");
     GIVES("SELECT n FROM flags WHERE b = true; SELECT n FROM small WHERE s = 0;"
           "PRAGMA integrity_check", "5;5;ok");
-    BALKS("FROM lists", "cast the member");
-    DO("INSERT INTO t(box) VALUES ('{\"n\":\"abc\"}')");
-    BALKS("FROM small", "cannot be compared");
+    GIVES("FROM lists", "1");
+    BALKS("INSERT INTO t(box) VALUES ('{\"n\":\"abc\"}'); FROM small", "cannot be compared");
 }
 END_TEST
 
@@ -419,15 +399,10 @@ START_TEST(an_index_causes_no_error_and_no_conversion)
 }
 END_TEST
 
-START_TEST(a_geography_column_warns_in_sqlites_dialect)
+START_TEST(a_geography_column_is_checked_in_sqlites_dialect)
 {
-    struct warnings warnings = {"place.spot", 0};
-
-    sdb_sql_on_warning(sql, count_warning, &warnings);
     DO("CREATE TABLE place(spot geography); INSERT INTO place VALUES (ST_Point(100, 80)), (NULL)");
-    ck_assert_uint_eq(warnings.count, 0);
-    DO("INSERT INTO place VALUES (ST_Point(80, 100))");
-    ck_assert_uint_eq(warnings.count, 1);
+    BALKS("INSERT INTO place VALUES (ST_Point(80, 100))", "place.spot: latitude 100");
 }
 END_TEST
 
@@ -589,7 +564,7 @@ int main(void)
     tcase_add_test(cases, the_standard_dialect_takes_no_value_for_another);
     tcase_add_test(cases, files_are_sources_like_tables);
     tcase_add_test(cases, a_quoted_number_is_compared_as_a_number);
-    tcase_add_test(cases, stored_results_keep_their_rules);
+    tcase_add_test(cases, stored_results_have_the_rules_of_queries);
     tcase_add_test(cases, a_group_key_replaces_no_check_and_no_frame_offset);
     tcase_add_test(cases, a_maintained_view_compares_members_as_its_query_does);
     tcase_add_test(cases, an_index_on_a_member_runs_no_guarded_cast);
@@ -601,7 +576,7 @@ int main(void)
     tcase_add_test(cases, a_programs_own_max_sees_every_row);
     tcase_add_test(cases, a_dropped_table_leaves_no_sequence);
     tcase_add_test(cases, an_index_causes_no_error_and_no_conversion);
-    tcase_add_test(cases, a_geography_column_warns_in_sqlites_dialect);
+    tcase_add_test(cases, a_geography_column_is_checked_in_sqlites_dialect);
     tcase_add_test(cases, an_offset_returns_whole_large_values);
     tcase_add_test(cases, a_call_is_not_computed_for_rows_that_the_query_does_not_reach);
     tcase_add_test(cases, standardize_says_what_will_change);

@@ -8,7 +8,7 @@ or "Limits". These constructs are not generated:
 - An expression that can fail inside another, because the engines skip different operands.
 - Intervals whose fields differ in sign, where they are compared: sdb orders them by total length.
 - A TIMESTAMPTZ minus both months and days: DuckDB takes the days first, but only for this type.
-- Text with a UTC offset that is cast to a TIMESTAMP or DATE: DuckDB drops the offset.
+- Text with a fraction beside an integer: DuckDB rounds it.
 - Other text after a date that is cast to a DATE, as in '2024-03-01,x': DuckDB ignores it.
 - A negative zero in a column: sdb stores 0.0.
 - A decimal default of lag(): DuckDB casts it to the type of the first argument.
@@ -89,13 +89,6 @@ def text_beside_decimal_keeps_its_digits(case: Case) -> object:
     """DuckDB casts the text in 1.5 < '100' to the precision of 1.5, which it does not fit."""
     match = _duckdb_fails(case, r'Could not convert string "([-.\d]+)" to (DECIMAL\(\d+,\d+\))')
     return match and match[1] in case.step and not _is_written(match[2], case)
-
-
-@rule
-def text_equals_no_bound_number(case: Case) -> object:
-    """Beside a parameter, text that does not convert equals nothing, as in release 0.4.0."""
-    return (_duckdb_fails(case, "Could not convert string 'x' to INT")
-            and re.search(r"‹\?[^»]*» (=|<>) 'x' FROM", case.step))
 
 
 @rule

@@ -35,7 +35,7 @@ START_TEST(operators_agree_on_rows_and_columns)
     DO("INSERT INTO t VALUES (7, 2, 9.5, 'Äb'), (0, 0, NULL, 'ab'), (85, 0, 1.25, 'AB')");
     GIVES("SELECT a / b, a // b, x % 2, a || b + 1, b ^ 3 FROM t WHERE b <> 0 AND a / b > 3",
           "3.5|3|1.5|73|8.0");
-    GIVES("SELECT a / b, a % b, round(a, -1), round(x, 1) FROM t WHERE a = 85", "Inf|NULL|90|1.3");
+    GIVES("SELECT a / b, a % b, round(a, -1), round(x, 1) FROM t WHERE a = 85", "inf|NULL|90|1.3");
     GIVES("SELECT lower(s), s LIKE 'a%', s ~ '.b' FROM t ORDER BY x", "ab|0|0;äb|0|1;ab|1|1");
     GIVES("SELECT a, rank() OVER (ORDER BY x) FROM t ORDER BY x DESC", "7|2;85|1;0|3");
     BALKS("SELECT a / b FROM t", "division by zero");

@@ -256,13 +256,16 @@ END_TEST
 START_TEST(new_definitions_do_not_take_times_for_numbers)
 {
     BALKS("CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, n INT AS (b - a)) STRICT",
-          "generated column n treats a time as a number");
-    BALKS("CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, CHECK (b - a < 3600)) STRICT", "treats a time");
-    BALKS("CREATE TABLE t(a TIMESTAMP, b TIMESTAMP CHECK (b < a + 60)) TYPED", "treats a time");
-    BALKS("CREATE TABLE t(a TIMESTAMP CHECK (a > 1700000000)) STRICT", "treats a time");
-    DO("CREATE TABLE t(a TIMESTAMP CHECK (a > 0), b TIMESTAMP, year INT AS (a + 0), "
+          "cannot hold a time");
+    BALKS("CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, CHECK (b - a < 3600)) STRICT", "be compared");
+    BALKS("CREATE TABLE t(a TIMESTAMP, b TIMESTAMP CHECK (b < a + 60)) TYPED", "not defined");
+    BALKS("CREATE TABLE t(a TIMESTAMP CHECK (a > 1700000000)) STRICT", "with a number");
+    BALKS("CREATE TABLE t(a DATE, year INT AS (a + 0)) STRICT", "use year()");
+    BALKS("CREATE TABLE t(a DATE, n INT, r REAL AS (CAST(n AS DECIMAL(9, 2)) / 4)) STRICT",
+          "write n::DECIMAL");
+    DO("CREATE TABLE t(a TIMESTAMP CHECK (a > ''), b TIMESTAMP, year INT AS (year(a)), "
        "n INT AS (unixepoch(b) - unixepoch(a)), CHECK (b - a < '3 hours')) STRICT");
-    BALKS("ALTER TABLE t ADD hours REAL AS ((b - a) / 3600)", "generated column hours treats");
+    BALKS("ALTER TABLE t ADD hours REAL AS ((b - a) / 3600)", "cannot hold a time");
     BALKS("ALTER TABLE t ADD CHECK (abs(b - a) < 5)", "not defined for INTERVAL");
     GIVES("INSERT INTO t VALUES ('2024-01-01 10:00', '2024-01-01 12:00') RETURNING *",
           "2024-01-01 10:00:00|2024-01-01 12:00:00|2024|7200");
@@ -423,38 +426,44 @@ START_TEST(dates_and_numbers_of_documents_compare_by_value)
 }
 END_TEST
 
-static void count_warning(void *count, const char *message)
-{
-    ck_assert_ptr_nonnull(strstr(message, "of table t treats a time as a number"));
-    ++*(unsigned *)count;
-}
-
 /* A dump of an earlier release begins with that pragma. */
-START_TEST(definitions_that_expect_numbers_get_them)
+START_TEST(definitions_that_expect_numbers_load_and_can_be_repaired)
 {
-    unsigned warnings = 0;
+    static const char insert[] = "INSERT INTO t VALUES ('2022-01-31', '2024-06-01', 9.5)";
 
     DO("PRAGMA loading_dump=ON; BEGIN;"
        "CREATE TABLE t(d DATE, ts TIMESTAMP, p DECIMAL(9, 2), year INT AS (d + 0), "
-       "age INT AS (ts - d), twice ANY AS (iif(p > 0, p * 2, 0)), CHECK (ts - d < 5), "
-       "CHECK (ts - d BETWEEN 1 AND 3)) STRICT; COMMIT; ALTER TABLE t ADD CHECK (p > 0)");
-    sdb_sql_on_warning(sql, count_warning, &warnings);
-    GIVES("INSERT INTO t VALUES ('2022-01-31', '2024-06-01', 9.5) RETURNING year, age, twice",
-          "2022|2|19.0");
-    BALKS("UPDATE t SET d = '2000-01-01'", "CHECK");
-    DO("DELETE FROM t");
-    sdb_sql_on_warning(sql, NULL, NULL);
-    ck_assert_uint_eq(warnings, 2);
+       "age INT AS (ts - d), twice ANY AS (iif(p > 0, p * 2, 0)), "
+       "CONSTRAINT young CHECK (ts - d BETWEEN 1 AND 3)) STRICT");
+    DO(insert);
+    GIVES("COMMIT; ALTER TABLE t ADD CHECK (p > 0); SELECT year, age, twice FROM t", "2022|2|19.0");
+    BALKS(insert, "of table \"t\" that has this error, and define it again");
+    BALKS("UPDATE t SET d = '2000-01-01'", "define it again");
+    DO("ALTER TABLE t DROP CONSTRAINT young; ALTER TABLE t DROP year; ALTER TABLE t DROP age");
+    DO(insert);
+    GIVES("SELECT count(*) FROM t; PRAGMA integrity_check", "2;ok");
 }
 END_TEST
 
-START_TEST(definitions_over_booleans_and_decimals_stay_writable)
+START_TEST(a_dump_loads_a_row_that_a_definition_now_refuses)
 {
-    DO("CREATE TABLE t(b BOOLEAN CHECK (b || '' IN ('0', '1')), p DECIMAL(9, 2), "
-       "x INT AS (CAST(b AS TEXT)), y INT AS (concat(b, p > 1)), word TEXT AS (b::TEXT), "
+    static const char insert[] = "INSERT INTO t VALUES (9.5, 'n/a')";
+
+    DO("PRAGMA loading_dump=ON; BEGIN; CREATE TABLE t(p DECIMAL(9, 2), s TEXT, low INT AS (p < s), "
+       "CHECK (p < s OR true)) STRICT; CREATE INDEX i ON t(p) WHERE p > s");
+    DO(insert);
+    GIVES("COMMIT; SELECT s FROM t", "n/a");
+    BALKS(insert, "cannot be compared with 'n/a'");
+}
+END_TEST
+
+START_TEST(definitions_over_booleans_and_decimals_compute_like_queries)
+{
+    DO("CREATE TABLE t(b BOOLEAN CHECK (b || '' IN ('false', 'true')), p DECIMAL(9, 2), "
+       "x TEXT AS (CAST(b AS TEXT)), y TEXT AS (concat(b, p > 1)), word TEXT AS (b::TEXT), "
        "third DECIMAL(9, 2) AS (p * 0.3333333333333333), odd INT AS (p % 2)) STRICT");
-    GIVES("INSERT INTO t VALUES (1, 3.3) RETURNING *", "1|3.30|1|11|true|1.10|1");
-    GIVES("ALTER TABLE t ADD z INT CHECK (b || '' = '1'); PRAGMA integrity_check", "ok");
+    GIVES("INSERT INTO t VALUES (1, 3.3) RETURNING *", "1|3.30|true|truetrue|true|1.10|1");
+    GIVES("ALTER TABLE t ADD z INT CHECK (b || '' = 'true'); PRAGMA integrity_check", "ok");
 }
 END_TEST
 
@@ -664,8 +673,8 @@ int main(void)
     tcase_add_loop_test(cases, a_decimal_is_a_number_in_a_column_without_a_type, 0, 2);
     tcase_add_test(cases, the_bucket_of_an_untyped_time_compares_as_a_time);
     tcase_add_loop_test(cases, dates_and_numbers_of_documents_compare_by_value, 0, 2);
-    tcase_add_test(cases, definitions_that_expect_numbers_get_them);
-    tcase_add_test(cases, definitions_over_booleans_and_decimals_stay_writable);
+    tcase_add_test(cases, definitions_that_expect_numbers_load_and_can_be_repaired);
+    tcase_add_test(cases, definitions_over_booleans_and_decimals_compute_like_queries);
     tcase_add_test(cases, assigned_arithmetic_may_be_as_inexact_as_a_real);
     tcase_add_test(cases, is_with_a_parameter_ignores_trailing_zeros);
     tcase_add_test(cases, typed_tables_check_only_their_typed_columns);
@@ -673,6 +682,7 @@ int main(void)
     tcase_add_test(cases, recursive_decimals_are_rounded_only_on_request);
     tcase_add_loop_test(cases, trailing_zeros_of_stored_timestamps_do_not_count, 0, 3);
     tcase_add_test(cases, random_intervals_and_times_round_trip);
+    tcase_add_test(cases, a_dump_loads_a_row_that_a_definition_now_refuses);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -325,9 +325,9 @@ START_TEST(a_row_without_a_location_is_not_the_nearest)
     for (int i = 0; i < 2; i++) {
         GIVES("SELECT rowid FROM t ORDER BY g <-> 'POINT(11 60)' LIMIT 1", "2");
         GIVES("SELECT rowid, g <-> 'POINT(10 60)' AS d FROM t ORDER BY d", "2|0.0;1|NULL");
-        GIVES("SELECT rowid FROM t ORDER BY g <-> 'POINT(11 60)' DESC", "1;2");
+        GIVES("SELECT rowid FROM t ORDER BY g <-> 'POINT(11 60)' DESC", "2;1");
         GIVES("SELECT rowid FROM t ORDER BY g <-> 'POINT(11 60)' NULLS FIRST", "1;2");
-        GIVES("SELECT rowid FROM t ORDER BY ST_Distance(g, 'POINT(11 60)')", "1;2");
+        GIVES("SELECT rowid FROM t ORDER BY ST_Distance(g, 'POINT(11 60)')", "2;1");
         DO("CREATE INDEX IF NOT EXISTS i ON t USING gist(g)");
     }
 }

@@ -228,7 +228,8 @@ int series_export(struct tool *tool, const struct args *args)
         series_refuse_options(tool, args, ACCEPT(FORCE) | ACCEPT(SNAPSHOT) | ACCEPT(KEEP_GOING));
 
     if (!done && !e.table) done = tool_misuse(tool, "line protocol needs --table");
-    if (!done && (strstr(name, ".lp.gz") || strstr(name, ".lp.zst")))
+    if (!done && (strstr(name, ".lp.gz") || strstr(name, ".lp.zst") || strstr(name, ".line.gz") ||
+                  strstr(name, ".line.zst")))
         done = tool_misuse(tool, "line protocol is written uncompressed; export to - and pipe it");
     if (!done) done = args_opening(tool, args);
     if (!done) done = series_precision(tool, args, &e.precision_ns);
