@@ -108,10 +108,10 @@ START_TEST(a_term_is_computed_once_for_a_row)
     create_tables(_i);
     check_terms("SELECT count(DISTINCT v), sum(n) FROM (SELECT @ AS v, count(*) AS n FROM t "
                 "GROUP BY # HAVING v >= 0 ORDER BY v + 1)", "draw()", "5|3000");
-    ck_assert_uint_eq(draws, 3 * ROW_COUNT);
+    ck_assert_uint_eq(draws, 3ULL * ROW_COUNT);
     draws = 0;
     check_terms("SELECT @ AS v FROM t GROUP BY # COLLATE NOCASE ORDER BY v", "draw()", "0;1;2;3;4");
-    ck_assert_uint_eq(draws, 3 * ROW_COUNT);
+    ck_assert_uint_eq(draws, 3ULL * ROW_COUNT);
     GIVES("SELECT draw() AS v FROM t GROUP BY v, 1 ORDER BY v", "0;1;2;3;4");
     GIVES("SELECT count(*) > 5 FROM (SELECT draw() AS a, draw() AS b FROM t GROUP BY a, b)", "1");
     GIVES("SELECT count(*) FROM (SELECT draw() AS a, draw() AS b FROM t GROUP BY CUBE (a, b) "
