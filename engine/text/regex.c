@@ -10,7 +10,7 @@
  * 2. If an attempt is longer than a window, that attempt alone, with steps linear in the subject.
  *    After a failure the search returns to stage 1, a few times.
  * 3. The NFA of regex_nfa.h, in linear time. For other patterns, and for invalid UTF-8, a copy of
- *    the pattern with callouts, which poll for cancellation.
+ *    the pattern with callouts, which poll for cancellation and count the work at all positions.
  */
 #include "engine/text/regex.h"
 
@@ -33,6 +33,7 @@ enum {
     ATTEMPT_WORK = 1 << 26, /* steps, times the bytes that one step may scan */
     LONG_ATTEMPTS_MAX = 4,  /* in one search; each may read the rest of the subject */
     WORK_PER_BYTE = 16, WORK_PER_CALLOUT = 16, AUTOMATIC_CALLOUT = 255,
+    CALLOUTS_MAX = 4 * REGEX_STEPS_MAX, CALLOUTS_PER_BYTE = 256, /* in one search */
     QUICK_STEPS = 1000, STEPS_PER_BYTE = 16,
     UNDECIDED = PCRE2_ERROR_MATCHLIMIT, /* a stage leaves the search to the next one */
     STOPPED = PCRE2_ERROR_CALLOUT       /* the search ends with regex.status */
@@ -50,6 +51,7 @@ struct regex {
     struct work_meter meter;
     sdb_status status;
     size_t last_callout; /* its position in the subject */
+    uint64_t callouts_left;
     /* What only long searches need is built on first use. */
     bool is_studied, is_anchored, begins_line, allows_windows, has_tried_nfa, has_tried_callouts;
     int required_byte;         /* in every match, in either case; -1: none is known */
@@ -220,6 +222,7 @@ static int poll_in_callout(pcre2_callout_block *block, void *regex)
     const size_t work = block->callout_number != AUTOMATIC_CALLOUT ? WORK_PER_POLL
                         : WORK_PER_CALLOUT + (at > last ? at - last : last - at);
 
+    if (!r->callouts_left--) return PCRE2_ERROR_MATCHLIMIT;
     r->last_callout = at;
     return succeeds(r, work_spend(&r->meter, work)) ? 0 : STOPPED;
 }
@@ -242,6 +245,7 @@ static int backtrack_polling(struct regex *r, sdb_slice subject, size_t start, u
 
     if (!succeeds(r, add_callouts(r))) return STOPPED;
     r->last_callout = start;
+    r->callouts_left = CALLOUTS_MAX + (uint64_t)(subject.size - start) * CALLOUTS_PER_BYTE;
     (void)pcre2_set_callout(r->limits, poll_in_callout, r);
     result = backtrack(r, r->callout_code ? r->callout_code : r->code, subject, start, 0, steps);
     (void)pcre2_set_callout(r->limits, NULL, NULL);

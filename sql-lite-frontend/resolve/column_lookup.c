@@ -15,7 +15,8 @@ const char *sdb__column_schema(const struct source *source, unsigned column)
 {
     if (source_is_group(source)) return source->columns[column].schema;
     if (source->table) return source->table->schema;
-    return source->name && !source->with ? NULL : "*";
+    if (!source->name || source->with) return "*";
+    return source->column_count ? source->columns[0].schema : NULL; /* only a view has one */
 }
 
 /* A schema table has two names. With a database name, the temporary one has all four. */

@@ -363,7 +363,7 @@ void sdb__resolve_source_terms(struct resolver *r, struct source *s, struct sele
 void sdb__resolve_arm(struct resolver *r, struct select *core)
 {
     const struct fact *labels = NULL;
-    const char **written;
+    const struct written_name *written;
 
     core->resolving_result = true;
     sdb__resolve_values(r, core);

@@ -192,11 +192,16 @@ const char *sdb__values_column_name(struct parse *p, unsigned number);
 /* What the columns of a select are, and are called (results.c). */
 void sdb__resolve_facts(struct resolver *r, struct select *core);
 /*
- * For each unresolved result that is only a name, that name. NULL: this query does not need them.
- * Once the facts exist, the second function names the columns by them.
+ * The unresolved results that are only a name, in order and ended by an empty entry. NULL: this
+ * query does not need them. Once the facts exist, the second function names the columns by them.
+ * Results can be added in between, as by unnest() of a struct.
  */
-const char **sdb__written_names(struct resolver *r, const struct select *core);
-void sdb__name_as_written(struct select *core, const char *const *names);
+struct written_name {
+    const struct item *item;
+    const char *name;
+};
+struct written_name *sdb__written_names(struct resolver *r, const struct select *core);
+void sdb__name_as_written(struct select *core, const struct written_name *names);
 /* Gives each column whose name is that of one before it another: name:1 */
 void sdb__facts_tell_apart(struct parse *p, struct fact *facts, unsigned count);
 /*

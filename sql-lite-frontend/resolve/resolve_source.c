@@ -153,6 +153,7 @@ static void take_facts(struct resolver *r, struct source *source, const struct f
         source->columns[i] = facts[i];
         source->columns[i].used = false;
         source->columns[i].merged = false;
+        if (!source_is_group(source)) source->columns[i].schema = NULL;
         if (group_hides_tables(source)) source->columns[i].table = NULL;
     }
     if (!source_is_group(source)) sdb__facts_tell_apart(r->p, source->columns, count);
@@ -375,6 +376,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
         take_select(r, source);
     else
         take_table(r, source, table);
+    if (table && table->is_view && source->columns) source->columns[0].schema = table->schema;
 }
 
 const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schema,

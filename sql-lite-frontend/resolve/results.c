@@ -165,33 +165,35 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
  * parentheses gives "id" and `oid` gives "oid". The standard dialect needs the written name only
  * for the merged column of a FULL JOIN, which is not a column once it is resolved.
  */
-const char **sdb__written_names(struct resolver *r, const struct select *core)
+struct written_name *sdb__written_names(struct resolver *r, const struct select *core)
 {
-    const char **names = NULL;
-    unsigned position = 0;
+    struct written_name *names = NULL;
+    unsigned count = 0;
 
     if (!core->is_standard && r->at.queries <= r->view_queries + 1) return NULL;
-    for (const struct item *i = core->result.first; i; i = i->next, position++) {
+    for (const struct item *i = core->result.first; i; i = i->next) {
         const struct expr *x = i->expr;
 
         while (x->kind == EXPR_COLLATE && !core->is_standard) x = x->left;
         if (i->name || x->kind != EXPR_NAME || (core->is_standard && x->table)) continue;
-        if (!names)
-            names = (const char **)sdb__parse_array(r->p, core->result.count, sizeof *names);
+        if (!names) names = sdb__parse_array(r->p, core->result.count + 1, sizeof *names);
         if (!names) return NULL;
-        names[position] = x->name;
+        names[count++] = (struct written_name){i, x->name};
     }
     return names;
 }
 
-void sdb__name_as_written(struct select *core, const char *const *names)
+void sdb__name_as_written(struct select *core, const struct written_name *names)
 {
     const struct item *item = core->result.first;
 
-    for (unsigned i = 0; item; i++, item = item->next)
-        if (names[i] && item->expr->kind != EXPR_VALUE &&
+    for (unsigned i = 0; item; i++, item = item->next) {
+        if (item != names->item) continue;
+        if (item->expr->kind != EXPR_VALUE &&
             (!core->is_standard || expr_unchecked(item->expr)->kind != EXPR_COLUMN))
-            core->columns[i].name = names[i];
+            core->columns[i].name = names->name;
+        names++;
+    }
 }
 
 /* The length of a name without a suffix such as ":1". */

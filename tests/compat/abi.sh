@@ -36,8 +36,9 @@ same_symbols()
 
 same_types()
 {
-    sed "s/.*/'symbol_&'/" removed >removed_variables
-    xz -dc "$baseline/$1.abi.xz" | grep -vFf removed_variables >baseline.abi &&
+    sed "s/.*/'symbol_&'/" removed >removed_names
+    sed "s/.*/<enumerator name='&'/" removed >>removed_names
+    xz -dc "$baseline/$1.abi.xz" | grep -vFf removed_names >baseline.abi &&
         kept "$1.symbols" >expected && compare_types "$1" "$2" expected baseline.abi
 }
 

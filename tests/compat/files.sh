@@ -20,6 +20,26 @@ prints()
     return 1
 }
 
+# prints_reals EXPECTED COMMAND...: the same, for a recording that may have reals with 15 digits, as
+# releases up to 0.6.0 printed them. A longer real that it does not contain is rounded to those.
+prints_reals()
+{
+    recording=$1
+    shift
+    "$@" >unrounded && prints "$recording" awk '
+        NR == FNR { recorded = recorded "\n" $0; next }
+        {
+            line = ""
+            while (match($0, /[0-9]+\.[0-9]+/)) {
+                real = substr($0, RSTART, RLENGTH)
+                if (RLENGTH > 16 && !index(recorded, real)) real = sprintf("%.15g", real)
+                line = line substr($0, 1, RSTART - 1) real
+                $0 = substr($0, RSTART + RLENGTH)
+            }
+            print line $0
+        }' "$recording" unrounded
+}
+
 # unpack ARCHIVE: continues in a new folder with its files, and sets $release.
 unpack()
 {
@@ -92,7 +112,7 @@ for archive in "$compat"/releases/*/tables.tar.xz; do
         name=${file%.sdb}
         deep_check "$name" "before it is opened"
         ok "$release: $file has its rows before and after writes" \
-            prints "$name.txt" list_tables "$name"
+            prints_reals "$name.txt" list_tables "$name"
         deep_check "$name" "after the writes"
     done
 done
@@ -104,7 +124,7 @@ for archive in "$compat"/releases/*/jobs.tar.xz; do
         continue
     fi
     ok "$release: the jobs are listed" prints jobs.txt list_jobs
-    ok "$release: the jobs run" prints jobs.changed.txt run_and_list_jobs
+    ok "$release: the jobs run" prints_reals jobs.changed.txt run_and_list_jobs
     deep_check jobs "after the jobs have run"
     [ "$release" != 0.6.0 ] ||
         like "$("$sdb" jobs.sdb "SELECT message FROM job_history('compatibility')")" \

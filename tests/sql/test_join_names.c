@@ -47,6 +47,8 @@ END_TEST
 
 START_TEST(sqlite_names_and_orders_the_columns_in_parentheses)
 {
+    ck_assert_str_eq(column_names("/* sdb:standard */ SELECT n, unnest({a: 1, b: 2, c: 3}), sku "
+                                  "FROM one, stock FULL JOIN price USING (sku)"), "n;a;b;c;sku");
     ck_assert_str_eq(column_names("SELECT * FROM one, (product JOIN price ON 1)"),
                      "n;sku;name;sku:1;cents");
     ck_assert_str_eq(column_names("SELECT * FROM one, ((SELECT name, sku FROM product) "

@@ -12,8 +12,9 @@ gives() { # SQL, a pattern for its output and messages, what
     like "$(printf '%s\n' "$out$err" | tr '\n' ' ')" "$2 " "$3"
 }
 fill() { # the type of g, its rows
-    "$sdb" t.sdb "DROP TABLE IF EXISTS t; DROP TABLE IF EXISTS u;
-        CREATE TABLE t(g $1); INSERT INTO t VALUES $2" 2>/dev/null
+    # A geography of an earlier release can hold invalid values.
+    "$sdb" t.sdb "DROP TABLE IF EXISTS t; DROP TABLE IF EXISTS u; PRAGMA loading_dump = ON; BEGIN;
+        CREATE TABLE t(g $1); INSERT INTO t VALUES $2; COMMIT" 2>/dev/null
 }
 is_form() { # standard or binary, what
     form=binary

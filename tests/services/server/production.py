@@ -159,7 +159,8 @@ def regexp():
         long = "printf('%.*c', 50000, 'a')"
         assert server.sql(f"SELECT {long} REGEXP '.*a.*[bc]'") == [[0]]
         assert server.sql(f"SELECT {long} REGEXP '(a|b)*(a|b){{30}}[cd]'") == [[0]]
-        for sql, cause in ((f"SELECT {long} REGEXP '(a|aa)*\\1[cd]'", "10000000"),
+        for sql, cause in ((f"SELECT {long} REGEXP '(a|b)*(a|b)\\2[cd]'", "10000000"),
+                           (f"SELECT {long} REGEXP '(a|aa)*\\1[cd]'", "10000000"),
                            (f"SELECT 'a' REGEXP {long}", "32768 bytes"),
                            ("INSERT INTO codes VALUES ('ab')", "CHECK"),
                            ("SELECT 'a' REGEXP '('", "invalid regular expression")):

@@ -90,8 +90,8 @@ run "$sdb" "$url" "BEGIN; DELETE FROM c"
 like "$status:$err" "1:*rolled back*" "and so is an open one"
 run "$sdb" "$url" "SELECT count(*) FROM c" ".backup copy.sdb"
 like "$status:$out:$err" "1:2:*not on a server*" "refuses the commands that need a file"
-run "$sdb" "$url" "CREATE TABLE numbered(id SERIAL, v); DROP TABLE numbered"
-like "$status:$out:$err" "0::sdb: warning: SERIAL*" "warns of a SERIAL column"
+run "$sdb" "$url" "PRAGMA journal_size_limit = 0"
+like "$status:$err" "0:sdb: warning: *has no effect*" "passes a warning on"
 
 reader=$("$sdb" token create "$url" 'a "reader"' --role read --ttl 1h)
 id=$(echo "$reader" | cut -d _ -f 2)

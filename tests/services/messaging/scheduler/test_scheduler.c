@@ -261,16 +261,16 @@ START_TEST(runner_reports_warnings_and_each_failure)
     char reports[sizeof result] = "";
 
     sdb_job_runner_on_report(runner, append_report, reports);
-    SCHEDULE(.target = "CREATE TABLE t(id SERIAL)");
+    SCHEDULE(.target = "PRAGMA journal_size_limit = 0");
     run_at(0);
     EXPECT("SELECT substr(message, 1, 32) FROM job_history('j')",
-           "rows changed: 0; warning: SERIAL");
+           "rows changed: 0; warning: PRAGMA");
     SCHEDULE(.target = "SELECT :typo", .max_attempts = 1);
     run_at(1);
     on_call = refuse_call;
     SCHEDULE(.kind = SDB_JOB_CALLBACK, .target = "work", .max_attempts = 1);
     run_at(2);
-    ck_assert_str_eq(reports, "j 0 SERIAL;j 1 unknow;j 1 broken;");
+    ck_assert_str_eq(reports, "j 0 PRAGMA;j 1 unknow;j 1 broken;");
     query("SELECT queue_create('gone')");
     OK(sdb_job_schedule(db, NULL, "a", &to_queue));
     OK(sdb_job_schedule(db, NULL, "b", &to_queue));
