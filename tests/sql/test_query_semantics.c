@@ -148,7 +148,7 @@ START_TEST(a_null_schema_argument_means_any_schema)
     GIVES("SELECT name FROM pragma_index_list('t', NULL)", "x");
     GIVES("SELECT * FROM pragma_quick_check('t', NULL)", "ok");
     DO("ATTACH ':memory:' AS side; PRAGMA side.synchronous = 0; PRAGMA main.synchronous = 1");
-    GIVES("SELECT * FROM pragma_synchronous(NULL), pragma_synchronous('side')", "1|0");
+    GIVES("SELECT * FROM pragma_synchronous(NULL), pragma_synchronous('side') AS s", "1|0");
 }
 END_TEST
 

@@ -181,7 +181,7 @@ START_TEST(a_newer_superblock_is_not_passed_over)
     fd = open(path, O_RDONLY);
     ck_assert_int_eq(pread(fd, slots, sizeof slots, 0), sizeof slots);
     (void)close(fd);
-    put_u32(newer + 12, get_u32(newer + 12) | 1u << 30);
+    put_u32(newer + 12, get_u32(newer + 12) | 1u << 25);
     put_u64(newer + 40, get_u64(newer + 40) + 1);
     put_u64(newer + SUPERBLOCK_SIZE - 8, sdb__digest(newer, SUPERBLOCK_SIZE - 8, 0));
     overwrite(0, newer, SUPERBLOCK_SIZE);

@@ -430,7 +430,7 @@ END_TEST
 /* The bit is known, or is one of a later release. */
 START_TEST(features_of_the_log_are_set_or_refused)
 {
-    const uint32_t feature = _i ? UINT32_C(1) << 30 : FEATURE_SQL_STANDARD;
+    const uint32_t feature = _i ? UINT32_C(1) << 25 : FEATURE_SQL_STANDARD;
     sdb_restore_options o = to_commit(0);
     struct wal_archived *logs;
     sdb_db *copy;
@@ -447,7 +447,7 @@ START_TEST(features_of_the_log_are_set_or_refused)
     sdb__mem_free(&sdb__mem_default, logs);
     OK(sdb_close(db));
     if (_i) {
-        SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_INVALID, "features 0x40000000");
+        SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_INVALID, "features 0x2000000");
         expect_nothing();
     } else {
         OK(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL));

@@ -129,8 +129,9 @@ static const char application[] =
     "CREATE TRIGGER added AFTER INSERT ON post BEGIN INSERT INTO log VALUES ('+' || "
     "  (new.user / 2)); END;"
     "CREATE TRIGGER gone AFTER DELETE ON post BEGIN INSERT INTO log VALUES (\"gone\"); END;"
-    "INSERT INTO [my users](id, name, cash, big) VALUES (3, 'Ann', 1.5, zeroblob(300000)), "
-    "  (5, NULL, 'n/a', NULL), (9, 'x', 0, NULL); DELETE FROM [my users] WHERE id = 9;"
+    "INSERT INTO [my users](id, name, cash, big, serial) VALUES "
+    "  (3, 'Ann', 1.5, zeroblob(300000), 1), (5, NULL, 'n/a', NULL, 2), (9, 'x', 0, NULL, 3);"
+    "DELETE FROM [my users] WHERE id = 9;"
     "INSERT INTO post(rowid, user, price) VALUES (10, 3, 9.5), (20, 5, 20);"
     "INSERT INTO w VALUES ('a', '2024-01-31'); ANALYZE";
 
