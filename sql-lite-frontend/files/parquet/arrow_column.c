@@ -374,6 +374,8 @@ static sdb_status add_embedding(struct arrow_column *c, struct value v, uint64_t
     if (v.type == VALUE_NULL) {
         c->nulls++;
     } else {
+        /* A plain table keeps a vector as it was given, and the hint would return a blob. */
+        if (v.type == VALUE_TEXT) *c->type_hint = '\0';
         sdb__arena_reset(&c->texts);
         status = sdb__vector_column_read(c->vector_format, v, &c->texts, &vector);
         if (status == SDB_OK) status = sdb__embedding_check(&vector);

@@ -27,7 +27,7 @@ void sdb__type_hint_write(struct strict type, const char *declared, unsigned vec
         name = "GEOGRAPHY";
     else if (declared && ascii_ncasecmp(declared, "geometry", strlen("geometry")) == 0)
         name = "GEOMETRY";
-    else if (declared && strict_is_vector(type) && strlen(declared) < TYPE_HINT_SIZE &&
+    else if (declared && vector_format && strlen(declared) < TYPE_HINT_SIZE &&
              sdb__embedding_find_type(declared, &vector) && vector.format == vector_format)
         name = declared;
     else if (!vector_format && is_stored_as_string(type) && !(type.flags & TYPE_UNCERTAIN))

@@ -19,6 +19,11 @@ while IFS='|' read -r type value list; do
         gives "COPY t TO 'f.parquet'; COPY u FROM 'f.parquet'; SELECT v::REAL[] FROM u" "$list" \
             "and loads from Parquet"
     done
+    gives "CREATE TABLE plain(v $type); INSERT INTO plain SELECT * FROM u;
+        COPY plain TO 'p.parquet'; COPY plain FROM 'p.parquet';
+        SELECT count(*), typeof(v) FROM plain WHERE v NOTNULL GROUP BY v;
+        SELECT column_type FROM (DESCRIBE 'p.parquet')" "2|blob;$type" \
+        "the blobs of a plain table return as they were"
     for version in 1 2; do
         "$sdb" export t.sdb f.parquet --table t --force --parquet-version $version >/dev/null
         gives "SELECT count(*) FROM (SELECT * FROM t INTERSECT SELECT * FROM 'f.parquet');
