@@ -343,7 +343,8 @@ const struct shell_command shell_dot_commands[] = {
       "clearly has another separator, at that one. If the table does not exist, the first row\n"
       "names its columns. Rows that fail are reported; the rest are kept. For typed columns,\n"
       "use import SOURCE --table NAME. A new table of the standard dialect always has them.",
-      ACCEPT(CSV) | ACCEPT(ASCII) | ACCEPT(SCHEMA) | ACCEPT_DIALECT | ACCEPT_TYPING, 2, 2, NULL},
+      ACCEPT(CSV) | ACCEPT(ASCII) | ACCEPT(SCHEMA) | ACCEPT_DIALECT | ACCEPT_TYPING |
+          ACCEPT(NO_HEADER) | ACCEPT(KEEP_GOING), 2, 2, NULL},
      shell_import_run, false},
     {{".backup", "TARGET",
       "Back up the database to a new file", NULL, ACCEPT(PARTIAL), 1, 1, NULL}, run_backup, false},

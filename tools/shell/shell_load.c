@@ -258,7 +258,8 @@ static int take_options(struct load *l, const struct args *args)
                            "exists");
     if (l->is_typed) return features_require(l->shell->tool, "import:", "table", ".import");
     for (int id = 0; id < OPTION_TOTAL; id++)
-        if (ACCEPT_TYPING >> id & 1 && args_has(args, (enum option_id)id))
+        if ((ACCEPT_TYPING | ACCEPT(NO_HEADER) | ACCEPT(KEEP_GOING)) >> id & 1 &&
+            args_has(args, (enum option_id)id))
             return tool_misuse(l->shell->tool, "--%s applies only to a new table in the standard "
                                "dialect, and to import --table",
                                args_option_name((enum option_id)id));

@@ -127,6 +127,14 @@ run "$sdb" :memory: "import empty.csv --table t" "import later.csv --table t --a
 like "$out:$err" '*10.5|2024-02-01:*added the column "day" as DATE*' \
     "--add-columns adds it, and a column that was empty takes numbers"
 
+printf 'x,y\n1,2\n3,4,5\n' >uneven.csv
+run "$sdb" -dialect standard :memory: ".import --keep-going uneven.csv a" \
+    ".import --keep-going --no-header --types *:text uneven.csv b" \
+    "SELECT (SELECT sum(y) FROM a), count(*) FROM b"
+is "$status:$out" "0:2|2" "a typed .import takes the options that its errors name"
+run "$sdb" :memory: ".import --keep-going uneven.csv a"
+like "$err" "*--keep-going applies only to a new table in the standard dialect*" "an untyped one not"
+
 # ---- the standard dialect
 cat >posts.jsonl <<'END'
 {"tags":["a","b"],"by":{"name":"x","born":"1990-04-01"},"n":[1],"no":[],"mix":[[1],"x"],"e":null}
