@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/stored_params.h"
 #include "sql-lite-frontend/types/type_standard.h"
+#include "sql-lite-frontend/types/written_time.h"
 
 /* These return their first argument, or refuse it. The others name the table and the column. */
 static sdb_status refuse_untyped(const struct call *call, const struct value *const *args,
@@ -93,6 +94,8 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
             (*targets < 0 || *targets == table->rowid) && !expr_is_null_literal(i->expr))
             sdb__parse_fail(p, SDB_INVALID, i->expr->at, "column %s is GENERATED ALWAYS AS "
                             "IDENTITY, and takes only DEFAULT", table->columns[table->rowid].name);
+        if (column && p->is_standard && sdb__written_time_is_stored(table, column))
+            sdb__written_time_cast(p, &i->expr, column->strict);
         if (column && column->policy == POLICY_ROUND) sdb__standard_assignment(p, &i->expr, column);
         if (column && may_promote) sdb__type_promote_assigned(p, i->expr, column->strict);
         if (column && (column_is_vector(column, &vector) || column_checks_vectors(column)))

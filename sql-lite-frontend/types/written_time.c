@@ -2,6 +2,7 @@
 /* written_time.c: see written_time.h. */
 #include "sql-lite-frontend/types/written_time.h"
 
+#include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -10,12 +11,42 @@ static bool has_no_zone(struct strict type)
     return type.type == STRICT_DATE || type.type == STRICT_TIMESTAMP || type.type == STRICT_TIME;
 }
 
+bool sdb__written_time_is_stored(const struct table *table, const struct column *column)
+{
+    return column->policy == POLICY_ROUND && has_no_zone(column->strict) &&
+           !(column->strict.type == STRICT_TIMESTAMP && sdb__kind_of_table(table)->has_exact_time);
+}
+
+#define MIDNIGHT "2000-01-01 00:00:00" /* an offset is valid if it can follow this */
+
+/* Cuts the offset from a time of day without a date, such as '23:30:00-05'. */
+static void cut_offset_of_clock(struct value *v)
+{
+    enum { MIDNIGHT_SIZE = sizeof MIDNIGHT - 1, OFFSET_SIZE_MAX = 16 };
+    char text[MIDNIGHT_SIZE + OFFSET_SIZE_MAX] = MIDNIGHT;
+    struct datetime time;
+    size_t size = 0;
+
+    if (v->type != VALUE_TEXT) return;
+    while (size < v->size && v->data[size] && strchr("0123456789:.", v->data[size])) size++;
+    if (size == v->size || v->size - size > OFFSET_SIZE_MAX ||
+        !sdb__time_of_day_parse(v->data, size, &time))
+        return;
+    memcpy(text + MIDNIGHT_SIZE, v->data + size, v->size - size);
+    const struct value instant = value_text(text, MIDNIGHT_SIZE + v->size - size);
+
+    if (sdb__time_literal_read(&instant, &time)) *v = value_text(v->data, size);
+}
+
 sdb_status sdb__written_time_value(struct arena *arena, struct strict to, struct value *v)
 {
     struct datetime written;
 
-    if (!has_no_zone(to) || !sdb__time_literal_has_offset(v, &written)) return SDB_OK;
-    return sdb__datetime_to_value(arena, STRICT_TIMESTAMP, written, v);
+    if (!has_no_zone(to)) return SDB_OK;
+    if (sdb__time_literal_has_offset(v, &written))
+        return sdb__datetime_to_value(arena, STRICT_TIMESTAMP, written, v);
+    cut_offset_of_clock(v);
+    return SDB_OK;
 }
 
 static sdb_status remove_offset(const struct call *call, const struct value *const *args,
@@ -56,8 +87,8 @@ void sdb__written_time_literals(struct parse *p, struct expr **const *slots, siz
         if (has_no_zone(other) && type.type != STRICT_TIMESTAMP) type = strict_of(other.type);
     }
     for (size_t i = 0; i < count && type.type && p->status == SDB_OK; i++) {
-        if (!expr_is_text_literal(*slots[i]) || !sdb__time_literal_read(&(*slots[i])->value, &t))
-            continue;
+        if (!expr_is_text_literal(*slots[i])) continue;
+        if (type.type != STRICT_TIME && !sdb__time_literal_read(&(*slots[i])->value, &t)) continue;
         sdb__written_time_cast(p, slots[i], type);
         if (type.type == STRICT_DATE) sdb__expr_coerce(p, slots[i], type);
     }

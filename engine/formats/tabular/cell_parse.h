@@ -202,7 +202,7 @@ size_t sdb__moment_write(const struct moment *m, unsigned order, bool has_time,
                          char to[MOMENT_TEXT_MAX]);
 /* Whether a cell is one of the words that programs write for a missing value, such as NA. */
 bool sdb__is_missing_mark(const char *text, size_t size);
-/* A time of day without a date or an offset. */
+/* A time of day without a date. It may have an offset, which sdb__clock_write ignores. */
 bool sdb__clock_parse(const char *text, size_t size, struct moment *out);
 /* Writes the time of day alone. Returns the size. */
 size_t sdb__clock_write(const struct moment *m, char to[MOMENT_TEXT_MAX]);

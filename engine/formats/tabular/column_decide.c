@@ -83,17 +83,18 @@ static void gather_evidence(struct decision *d, const struct reader_column *colu
 
 /* ---- text --------------------------------------------------------------------------------- */
 
-/* The `types` option with a type for the current column. */
-static struct phrase type_option(const struct decision *d, const char *type)
+struct phrase sdb__column_type_option(const struct reader_column *c,
+                                      const sdb_import_options *options, const char *type)
 {
-    char value[sizeof d->name.text + sizeof "':timestamp'"];
+    const struct phrase name = sdb__import_excerpt(c->name, strlen(c->name));
+    char value[sizeof name.text + sizeof "':timestamptz'"];
 
-    (void)snprintf(value, sizeof value, "'%.*s:%s'", (int)strlen(d->name.text) - 2,
-                   d->name.text + 1, type);
-    return sdb__import_option(d->options, "types", value);
+    (void)snprintf(value, sizeof value, "'%.*s:%s'", (int)strlen(name.text) - 2, name.text + 1,
+                   type);
+    return sdb__import_option(options, "types", value);
 }
 
-#define TYPE_OPTION(d, type) (type_option((d), (type)).text)
+#define TYPE_OPTION(d, type) (sdb__column_type_option((d)->column, (d)->options, (type)).text)
 
 /* The first cell that is not of the class `top`; NULL if there is none. */
 static const struct example *first_misfit(const struct column_profile *p, unsigned top)
@@ -113,12 +114,24 @@ static sdb_status fail_mixed_column(const struct decision *d, const char *noun,
     const sdb_import_options *o = d->options;
     const unsigned long long line = misfit->line;
     struct phrase value = misfit->quoted;
+    const struct text_cell cell = {value.text + 1, (uint32_t)strlen(value.text) - 2, CELL_PLAIN,
+                                   false};
+    const bool is_amount = sdb__cell_is_amount(&cell);
 
     if (strcmp(value.text, d->name.text) == 0)
         return IMPORT_FAIL(o, SDB_INVALID, "line %llu repeats the header among the %s of column "
                            "%s; remove it, or use %s to keep it", line, noun, d->name.text,
                            TYPE_OPTION(d, "text"));
-    if (d->column->profile.texts == TEXT_AMOUNT)
+    if (strncmp(value.text, "\"# ", 3) == 0)
+        return IMPORT_FAIL(o, SDB_INVALID, "line %llu looks like a comment among the %s of column "
+                           "%s; use %s to skip the first lines, remove it, or use %s to keep it",
+                           line, noun, d->name.text, OPTION(o, "skip", "N"),
+                           TYPE_OPTION(d, "text"));
+    if (is_amount && strchr(value.text, '%'))
+        return IMPORT_FAIL(o, SDB_INVALID, "column %s has percentages, such as %s on line %llu; "
+                           "use %s to read 12%% as 0.12, or %s to keep the text", d->name.text,
+                           value.text, line, TYPE_OPTION(d, "real"), TYPE_OPTION(d, "text"));
+    if (is_amount)
         return IMPORT_FAIL(o, SDB_INVALID, "column %s has a currency, as in %s on line %llu; use "
                            "%s to drop it, or %s to keep it", d->name.text, value.text, line,
                            TYPE_OPTION(d, "decimal"), TYPE_OPTION(d, "text"));
@@ -272,9 +285,11 @@ static sdb_status decide_moment(struct decision *d, struct column_format *format
     if (is_inferred && d->column->is_undecided && traits & (MOMENT_ZONED | MOMENT_SHORT_YEAR))
         return SDB_OK;
     if (is_inferred && traits & MOMENT_ZONED && traits & MOMENT_LOCAL) {
-        EXPLAIN(d, "is TEXT, because only some of its times have a UTC offset; to take the others "
-                "as UTC, use %s", TYPE_OPTION(d, "timestamp"));
-        return SDB_OK;
+        if (!d->is_final) return SDB_OK;
+        return IMPORT_FAIL(d->options, SDB_INVALID, "column %s is ambiguous: only some of its "
+                           "times have a UTC offset; use %s to take the others as UTC, or %s to "
+                           "keep the text", d->name.text, TYPE_OPTION(d, "timestamptz"),
+                           TYPE_OPTION(d, "text"));
     }
     TRY(choose_order(d, &order));
     if (d->column->profile.unsure & order && !d->options->century)
@@ -318,7 +333,8 @@ static sdb_status decide(struct decision *d, struct column_format *format)
                                      c->is_optional && sdb__profile_is_empty(&c->profile),
                                      c->wanted == TYPE_INFERRED && !c->profile.has_blank &&
                                          sdb__profile_is_empty(&c->profile),
-                                     c->format.precision, c->format.places};
+                                     c->format.precision, c->format.places,
+                                     c->format.ignores_offset, c->format.drops_time};
     if (class == CLASS_NUMBER) return decide_number(d, format);
     if (class == CLASS_MOMENT) return decide_moment(d, format);
     if (c->wanted != TYPE_INFERRED) return SDB_OK;

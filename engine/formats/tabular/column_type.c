@@ -61,32 +61,41 @@ static bool parse_truth(const struct text_cell *cell, bool is_expected, struct p
     return truth >= 0;
 }
 
-/* A number with a currency before or after it. */
+/* A number with a currency before or after it, or a percentage: 12% is 0.12. */
 static bool parse_amount(struct text_cell cell, struct number *out)
 {
-    static const char *const units[] = {"$", "€", "£", "¥", "EUR", "USD", "CHF", "GBP"};
+    static const char *const units[] = {"%", "$", "€", "£", "¥", "EUR", "USD", "CHF", "GBP"};
     const bool is_negative = *cell.text == '-';
 
     if (cell.size > NUMBER_TEXT_MAX) return false;
     if (is_negative) cell.text++, cell.size--;
     for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
         const uint32_t size = (uint32_t)strlen(units[i]);
+        const bool is_percent = *units[i] == '%';
         struct text_cell rest = {cell.text, cell.size - size, cell.kind, false};
 
         if (cell.size <= size) continue;
-        if (memcmp(cell.text, units[i], size) == 0)
+        if (!is_percent && memcmp(cell.text, units[i], size) == 0)
             rest.text += size;
         else if (memcmp(cell.text + rest.size, units[i], size) != 0)
             continue;
         if (rest.size > 2 && memcmp(rest.text + rest.size - 2, "\xc2\xa0", 2) == 0) rest.size -= 2;
         rest = cell_trimmed(rest);
         if (!rest.size || !sdb__number_parse(rest.text, rest.size, out)) return false;
-        if (is_negative && out->is_negative) return false;
+        if ((is_negative && out->is_negative) || (is_percent && out->exponent)) return false;
+        if (is_percent) out->exponent = -2;
         out->is_negative |= is_negative;
         out->traits |= NUMBER_DECORATED;
         return true;
     }
     return false;
+}
+
+static bool parse_clock(const struct reader_column *c, const struct text_cell *cell,
+                        struct moment *out)
+{
+    return sdb__clock_parse(cell->text, cell->size, out) &&
+           (c->format.ignores_offset || !(out->traits & MOMENT_ZONED));
 }
 
 /* JSON says which values are numbers and booleans, but has no dates. */
@@ -109,7 +118,7 @@ static enum cell_class parse_json(const struct reader_column *c, const struct te
     }
     if (is_blob(cell)) return CLASS_BLOB;
     if (sdb__moment_parse(cell->text, cell->size, order, &out->moment)) return CLASS_MOMENT;
-    return sdb__clock_parse(cell->text, cell->size, &out->moment) ? CLASS_CLOCK : CLASS_TEXT;
+    return parse_clock(c, cell, &out->moment) ? CLASS_CLOCK : CLASS_TEXT;
 }
 
 static enum cell_class parse(const struct reader_column *c, const struct text_cell *cell,
@@ -132,7 +141,7 @@ static enum cell_class parse(const struct reader_column *c, const struct text_ce
     if (!expects_moment && sdb__moment_parse(cell->text, cell->size, order, &out->moment))
         return CLASS_MOMENT;
     if (parse_truth(cell, false, out)) return CLASS_TRUTH;
-    if (sdb__clock_parse(cell->text, cell->size, &out->moment)) return CLASS_CLOCK;
+    if (parse_clock(c, cell, &out->moment)) return CLASS_CLOCK;
     if (c->is_requested && parse_amount(*cell, &out->number)) return CLASS_NUMBER;
     return is_blob(cell) ? CLASS_BLOB : CLASS_TEXT;
 }
@@ -165,16 +174,22 @@ static APART void set_example(struct example *example, const struct text_cell *c
     *example = (struct example){line, sdb__import_excerpt(cell->text, cell->size)};
 }
 
+bool sdb__cell_is_amount(const struct text_cell *cell)
+{
+    struct number amount;
+
+    return cell->size && parse_amount(*cell, &amount);
+}
+
 static unsigned kind_of_text(const struct text_cell *cell)
 {
     const char *last = cell->text + cell->size - 1;
-    struct number amount;
 
     if (!cell->size || cell->kind == CELL_LITERAL) return TEXT_CODE;
     if (sdb__is_missing_mark(cell->text, cell->size)) return TEXT_MISSING;
     if (*cell->text == '#' && (*last == '!' || *last == '?')) return TEXT_WORD;
     for (const char *at = cell->text; at <= last; at++)
-        if (ascii_is_digit(*at)) return parse_amount(*cell, &amount) ? TEXT_AMOUNT : TEXT_CODE;
+        if (ascii_is_digit(*at)) return sdb__cell_is_amount(cell) ? TEXT_AMOUNT : TEXT_CODE;
     return TEXT_WORD;
 }
 
@@ -242,8 +257,8 @@ static sdb_status convert_integer(const struct number *n, unsigned mark, struct 
     uint64_t digits = n->digits;
 
     if (n->traits & (NUMBER_OVERFLOW | NUMBER_INFINITE)) return SDB_END;
-    if (n->fraction & mark) { /* 3.00 and 1e3 fit a column that is declared INTEGER */
-        int power = n->exponent - n->tail;
+    if (n->fraction & mark || n->exponent) { /* 3.00 and 1e3 fit a column declared INTEGER */
+        int power = n->exponent - (n->fraction & mark ? n->tail : 0);
 
         for (; power < 0 && digits % 10 == 0; power++) digits /= 10;
         for (; power > 0 && digits <= INT64_MAX / 10; power--) digits *= 10;
@@ -291,18 +306,28 @@ static sdb_status convert_number(struct column_format format, const struct text_
     return SDB_OK;
 }
 
+static bool is_midnight_utc(const struct moment *m)
+{
+    for (unsigned i = 0; i < m->fraction_size; i++)
+        if (m->fraction[i] != '0') return false;
+    return !m->hour && !m->minute && !m->second && !m->offset_minutes;
+}
+
 static sdb_status convert_moment(struct column_format format, const struct text_cell *cell,
                                  const struct moment *m, struct arena *arena, struct value *out)
 {
     const bool has_time = format.type == SDB_READER_TIMESTAMP;
+    struct moment written;
     char *text;
 
+    if (format.ignores_offset && m->offset_minutes) {
+        written = *m;
+        written.offset_minutes = 0;
+        m = &written;
+    }
     if ((!has_time && format.type != SDB_READER_DATE) || !(m->orders & format.order))
         return SDB_END;
-    /* A column that is declared DATE takes midnight, but loses no time of day. */
-    if (!has_time && (m->hour || m->minute || m->second || m->offset_minutes)) return SDB_END;
-    for (unsigned i = 0; !has_time && i < m->fraction_size; i++)
-        if (m->fraction[i] != '0') return SDB_END;
+    if (!has_time && !format.drops_time && !is_midnight_utc(m)) return SDB_END;
     if (!(m->traits & MOMENT_RESPELLED) && has_time == !!(m->traits & MOMENT_TIME)) {
         *out = value_text(cell->text, cell->size);
         return SDB_OK;

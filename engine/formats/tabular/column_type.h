@@ -16,7 +16,7 @@ enum cell_class { CLASS_NUMBER, CLASS_MOMENT, CLASS_TRUTH, CLASS_BLOB, CLASS_NES
 
 enum {
     TEXT_MISSING = 1 << 0, /* a mark such as NA */
-    TEXT_AMOUNT = 1 << 1,  /* a number with a currency */
+    TEXT_AMOUNT = 1 << 1,  /* a number with a currency or a percent sign */
     TEXT_WORD = 1 << 2,    /* other text without digits, or a spreadsheet's error */
     TEXT_CODE = 1 << 3     /* other text with digits, such as 007 or 12a */
 };
@@ -44,7 +44,7 @@ struct column_profile {
     uint8_t fraction;        /* MARK_…: those under which some number has a fraction */
     uint8_t doubtful;        /* MARK_…: the marks seen in numbers like 1,234 and 1.234 */
     uint8_t number_traits, moment_traits;
-    bool has_blank;          /* some cell is "" or only spaces, which is not counted */
+    bool has_blank;          /* some cell is "", only spaces or NaN, which is not counted */
     bool has_clock;          /* some time of day is unmistakably one */
     uint8_t texts;           /* TEXT_…: the kinds of its text cells */
     bool is_text;            /* beyond doubt, so cells are no longer parsed */
@@ -61,6 +61,8 @@ struct column_format {
     bool is_dropped;
     bool is_empty; /* its type is inferred, but it has no values */
     uint8_t precision, places; /* of SDB_READER_DECIMAL; precision 0: any */
+    bool ignores_offset; /* a date or time is taken as it is written, and not converted to UTC */
+    bool drops_time;     /* of SDB_READER_DATE: a time of day is no error */
 };
 
 struct reader_column {
@@ -80,6 +82,12 @@ struct reader_column {
     struct json_shape shape;
     const char *nested_type; /* the list or struct type of `shape`, once decided; or NULL */
 };
+
+static inline bool reader_column_wants_numbers(const struct reader_column *c)
+{
+    return c->wanted == SDB_READER_INTEGER || c->wanted == SDB_READER_REAL ||
+           c->wanted == SDB_READER_DECIMAL;
+}
 
 /* The SQL type of the column. */
 static inline const char *reader_column_type_name(const struct reader_column *c)
@@ -123,6 +131,8 @@ static inline bool profile_knows_moment(const struct column_profile *p, const st
 /* Parses a cell that is trimmed and not empty. */
 void sdb__cell_parse(const struct reader_column *c, const struct text_cell *cell, unsigned order,
                      struct parsed_cell *out);
+/* Whether a trimmed cell is a number with a currency or a percent sign. */
+bool sdb__cell_is_amount(const struct text_cell *cell);
 void sdb__profile_add(struct column_profile *p, const struct text_cell *cell,
                       const struct parsed_cell *parsed, uint64_t line);
 /*
@@ -148,6 +158,10 @@ SDB_MUST_USE sdb_status sdb__cell_convert(struct column_format format, const str
 SDB_MUST_USE sdb_status sdb__columns_decide(struct reader_column *columns, unsigned count,
                                             const sdb_import_options *options, char separator,
                                             bool is_final, bool *out_has_changed);
+
+/* The option `types` with a type for the column, as the user would write it. */
+struct phrase sdb__column_type_option(const struct reader_column *c,
+                                      const sdb_import_options *options, const char *type);
 
 /* The ORDER_… that the options ask for, or 0. */
 static inline unsigned options_order(const sdb_import_options *options)

@@ -27,9 +27,11 @@ struct shape {
     unsigned typed;         /* numbers and dates */
     unsigned periods;       /* years and dates, which may name columns */
     unsigned mixed;         /* other cells that hold another separator */
+    unsigned missing;       /* marks such as NA */
+    uint64_t typed_columns; /* a bit for each, modulo 64 */
     bool is_comment;        /* it starts with '#' and more text */
+    bool is_spaced;         /* a space follows that '#' */
     bool is_prose;          /* a space follows its first separator */
-    bool has_missing_mark;  /* such as NA */
     bool has_stray_quote, has_escapes;
     bool is_bad, follows_gap, is_one_number;
     bool is_labelled;       /* it starts with '#', or its first cell ends with ':' */
@@ -44,7 +46,7 @@ struct sample {
     struct text_cell *cells;
     struct shape rows[SNIFF_ROWS];
     unsigned count;
-    bool has_unquoted_empty_cell;
+    bool has_unquoted_null;
 };
 
 struct candidate {
@@ -56,7 +58,13 @@ struct candidate {
     bool splits_numbers; /* in one column, it would cut numbers such as 2,50 in two */
 };
 
-static void note_cell(struct shape *shape, struct text_cell cell, unsigned column)
+static bool is_null_text(const struct sample *s, const struct text_cell *cell)
+{
+    return s->options->null_text && cell_equals(cell, s->options->null_text);
+}
+
+static void note_cell(const struct sample *s, struct shape *shape, struct text_cell cell,
+                      unsigned column)
 {
     struct number number;
     struct moment moment;
@@ -70,10 +78,13 @@ static void note_cell(struct shape *shape, struct text_cell cell, unsigned colum
         is_typed = false;
     shape->filled++;
     shape->typed += is_typed;
-    shape->has_missing_mark |= sdb__is_missing_mark(cell.text, cell.size);
+    shape->typed_columns |= (uint64_t)is_typed << column % 64;
+    shape->missing +=
+        !is_typed && (sdb__is_missing_mark(cell.text, cell.size) || is_null_text(s, &cell));
     if (!column) {
         shape->starts_typed = is_typed;
         shape->is_comment = *cell.text == '#' && cell.size > 1;
+        shape->is_spaced = shape->is_comment && cell.text[1] == ' ';
         shape->is_labelled = *cell.text == '#' || cell.text[cell.size - 1] == ':';
     }
     for (const char *other = separators; !is_typed && cell.kind == CELL_PLAIN && *other; other++)
@@ -94,12 +105,14 @@ static void note_row(struct sample *s, const struct csv_row *row, struct shape *
     for (unsigned i = 0; i < row->count; i++) {
         const struct text_cell cell = cell_trimmed(row->cells[i]);
 
-        if (cell.size) note_cell(shape, cell, i);
+        if (cell.size) note_cell(s, shape, cell, i);
         if (cell.size && cell.kind == CELL_PLAIN && memchr(cell.text, s->options->quote, cell.size))
             shape->has_bare_quote = true;
         if (!cell.size && cell.kind == CELL_PLAIN && row->count > 1 &&
             (i + 1 < row->count || shape->filled))
-            s->has_unquoted_empty_cell = true;
+            s->has_unquoted_null = true;
+        if (cell.size && cell.kind == CELL_PLAIN && is_null_text(s, &cell))
+            s->has_unquoted_null = true;
     }
     shape->is_one_number =
         row->count == 2 && sdb__number_parse(row->cells[0].text,
@@ -115,7 +128,7 @@ static void read_sample(struct sample *s, const struct csv_dialect *dialect)
     uint64_t line = 0;
 
     s->count = 0;
-    s->has_unquoted_empty_cell = false;
+    s->has_unquoted_null = false;
     for (const char *at = s->at; at < s->end && s->count < SNIFF_ROWS; at += row.size) {
         const enum scan_result result = sdb__csv_scan(dialect, at, s->end, s->is_last, &row);
         struct shape *shape = &s->rows[s->count];
@@ -165,9 +178,16 @@ static bool is_comment_above(const struct sample *s, unsigned i, unsigned h)
 {
     const struct shape *row = &s->rows[i], *header = &s->rows[h];
 
-    if (!row->is_comment || header->is_comment || header->has_missing_mark) return false;
+    if (!row->is_comment || header->is_comment || header->missing) return false;
     if (row->typed || (row->is_prose && !header->is_prose)) return true;
     return h + 1 < s->count && header[1].typed && header->filled >= header[1].filled;
+}
+
+/* Under #name,age the row Ann,unknown may be a header, or data with a word among its numbers. */
+static bool may_be_header(const struct shape *comment, const struct shape *next)
+{
+    return comment->is_comment && !comment->is_spaced && !comment->is_prose && !comment->typed &&
+           fits(next, comment) && comment->filled >= next->filled;
 }
 
 static bool is_title(const struct sample *s, unsigned i, unsigned h)
@@ -249,19 +269,25 @@ static unsigned find_header(const struct sample *s, struct fit *out_fit)
     return best;
 }
 
-/* The first row is data if it has numbers or dates, and no more other text than later rows. */
+/*
+ * The first row is data if it has numbers or dates, either in the same columns as the later rows,
+ * or with no more other text than those.
+ */
 static bool looks_like_data(const struct sample *s)
 {
     const struct shape *first = s->rows;
     bool is_labelled = first->starts_empty && s->count > 1;
     unsigned texts = s->count == 1 ? first->filled : 0;
+    uint64_t typed_columns = 0;
 
     for (const struct shape *row = first + 1; row < first + s->count; row++) {
         if (row->filled - row->typed > texts) texts = row->filled - row->typed;
         if (row->starts_empty) is_labelled = false;
+        typed_columns |= row->typed_columns;
     }
-    return first->typed && first->filled - first->typed <= texts && !is_labelled &&
-           !has_typed_names(s, 0);
+    return first->typed && !is_labelled && !has_typed_names(s, 0) &&
+           (first->typed_columns == typed_columns ||
+            first->filled - first->typed - first->missing <= texts);
 }
 
 /* ---- the dialect -------------------------------------------------------------------------- */
@@ -281,10 +307,11 @@ static struct candidate try_dialect(struct sample *s, struct csv_dialect dialect
     c.guess.offset = header->offset;
     c.guess.lines = header->line;
     c.guess.title_offset = s->rows[0].offset;
+    c.guess.title_may_be_header = c.guess.titles == 1 && may_be_header(s->rows, header);
     c.guess.looks_like_data = !c.guess.titles && looks_like_data(s);
     c.guess.may_name_years = c.guess.looks_like_data && s->count > 1 && header->filled > 1 &&
                              header->periods == header->filled && !header[1].periods;
-    c.guess.has_unquoted_empty_cell = s->has_unquoted_empty_cell;
+    c.guess.has_unquoted_null = s->has_unquoted_null;
     c.guess.has_extra_cell = header + 1 < s->rows + s->count && header[1].count > header->count;
     c.has_columns = header->count > 1;
     c.score = fit.rows;

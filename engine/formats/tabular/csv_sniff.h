@@ -16,10 +16,11 @@ struct csv_guess {
     uint64_t lines;       /* before that row */
     unsigned titles;      /* rows before it that are not blank */
     size_t title_offset;  /* of the first of those */
+    bool title_may_be_header; /* there is one, such as #name,age */
     bool looks_like_data; /* that row does not look like a header */
     bool may_name_years;  /* unless its numbers, which are all years, name the columns */
     bool has_extra_cell;  /* the rows after it end with one more separator than it does */
-    bool has_unquoted_empty_cell;
+    bool has_unquoted_null; /* an empty cell, or the text of the option `null` */
     bool escapes_quotes; /* some cell shows that the file's writer does */
 };
 

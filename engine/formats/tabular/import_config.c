@@ -305,6 +305,8 @@ struct phrase sdb__import_option(const sdb_import_options *options, const char *
                                  const char *value)
 {
     const bool is_negated = strncmp(name, "no-", 3) == 0;
+    const bool is_copy = options->flags & IMPORT_COPY_MESSAGES;
+    const char between = is_copy ? ' ' : '=';
     /* Counts are not quoted, and some values have their quotes already. */
     const char *quote =
         value && !strchr("0123456789'", *value) && strcmp(value, "N") != 0 ? "'" : "";
@@ -317,12 +319,14 @@ struct phrase sdb__import_option(const sdb_import_options *options, const char *
     }
     if (!value) value = is_negated ? "false" : "true";
     /* These two are keywords. */
-    if (strcmp(name, "null") == 0) name = "\"null\"";
-    if (strcmp(name, "escape") == 0) name = "\"escape\"";
-    (void)snprintf(p.text, sizeof p.text, "%s=%s%s%s", name + (is_negated ? 3 : 0), quote, value,
-                   quote);
-    for (char *at = p.text; *at && *at != '='; at++)
+    if (!is_copy && strcmp(name, "null") == 0) name = "\"null\"";
+    if (!is_copy && strcmp(name, "escape") == 0) name = "\"escape\"";
+    (void)snprintf(p.text, sizeof p.text, "%s%c%s%s%s", name + (is_negated ? 3 : 0), between, quote,
+                   value, quote);
+    for (char *at = p.text; *at && *at != between; at++) {
         if (*at == '-') *at = '_';
+        if (is_copy) *at = (char)ascii_to_upper(*at);
+    }
     return p;
 }
 

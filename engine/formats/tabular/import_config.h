@@ -11,6 +11,9 @@
 
 enum { FOOTER_LINES_MAX = 1000, NOTICE_BYTES = 512 };
 
+/* A flag for the library's own use. It makes SDB_IMPORT_SQL_MESSAGES write DECIMAL 'comma'. */
+enum { IMPORT_COPY_MESSAGES = 1 << 30 };
+
 /*
  * Copies `given`, which may be NULL or of an older size, and fills in the allocator, the row limit
  * and the name. The name may then point to `path`.

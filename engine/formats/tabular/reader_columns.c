@@ -143,6 +143,8 @@ static void set_wanted(sdb_reader *r, unsigned column)
     }
     c->may_round = c->is_requested || r->target.is_positional;
     c->format.keeps_integers = target && target->is_numeric && !c->is_requested;
+    c->format.ignores_offset = target && target->ignores_offset && !c->is_requested;
+    c->format.drops_time = c->format.ignores_offset && c->may_round;
     if (o->flags & SDB_IMPORT_TEXT) c->wanted = SDB_READER_TEXT;
     c->is_undecided = target && target->is_undecided;
     c->has_shape = o->flags & SDB_IMPORT_NESTED &&

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* reader_csv.c: the header and the rows of delimited text. */
+#include <stdio.h>
+
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
 #include "engine/formats/tabular/csv_sniff.h"
@@ -110,6 +112,16 @@ static sdb_status guess_layout(sdb_reader *r, struct csv_guess *guess)
                        guess);
         if (guess->has_rows || in->is_last) break;
         TRY(sdb__input_extend(in));
+    }
+    if (guess->title_may_be_header && !guess->rival) {
+        char above[sizeof "18446744073709551615"], with[sizeof above];
+
+        (void)snprintf(above, sizeof above, "%llu", (unsigned long long)options.skip);
+        (void)snprintf(with, sizeof with, "%llu",
+                       (unsigned long long)(options.skip + guess->lines));
+        return IMPORT_FAIL(&options, SDB_INVALID, "the first row starts with '#', and may be a "
+                           "comment or the header; use %s if it is a comment, or else %s",
+                           OPTION(&options, "skip", with), OPTION(&options, "skip", above));
     }
     if (guess->rival)
         return IMPORT_FAIL(&options, SDB_INVALID, "the separator is ambiguous: both %s and %s give "
@@ -306,7 +318,7 @@ static sdb_status read_first_row(sdb_reader *r, const struct csv_guess *guess)
         (layout->has_header || r->phase != PHASE_TEXT) && is_padded(&row))
         layout->trims = true;
     layout->quotes_all = status == SDB_OK && !in->stream.is_sheet && is_all_quoted(&row) &&
-                         !guess->has_unquoted_empty_cell;
+                         !guess->has_unquoted_null;
     if (!layout->has_header) return count_columns(r, status, &row);
     layout->header_digest = sdb__digest(in->data + in->at - row.size, row.size, 0);
     layout->data_offset = in->offset + in->at;
@@ -370,8 +382,8 @@ static sdb_status refuse_other_format(const struct sdb_input *in)
                            "to read it anyway, use %s", OPTION(o, "encoding", "utf-8"));
     if (!o->separator && !(o->flags & (SDB_IMPORT_HEADER | SDB_IMPORT_NO_HEADER)) &&
         looks_like_line_protocol(in))
-        return IMPORT_FAIL(o, SDB_INVALID, "the file looks like InfluxDB's line protocol; import "
-                           "it with --format influx, or use %s if it is CSV",
+        return IMPORT_FAIL(o, SDB_INVALID, "the file looks like InfluxDB's line protocol; load it "
+                           "with sdb import --format influx, or use %s if it is CSV",
                            OPTION(o, "separator", "C"));
     return SDB_OK;
 }

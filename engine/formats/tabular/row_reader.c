@@ -8,6 +8,7 @@
 #include "engine/formats/tabular/row_reader.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 #include "engine/base/mutant.h"
 #include "engine/formats/tabular/csv_sniff.h"
@@ -227,6 +228,32 @@ sdb_status sdb_reader_rewind(sdb_reader *reader)
 
 /* ---- one row ------------------------------------------------------------------------------ */
 
+/* Fails if the cell is a value of a kind that explains the misfit, and so no missing value. */
+static sdb_status fail_other_kind(const sdb_reader *r, unsigned column)
+{
+    const struct reader_column *c = &r->columns[column];
+    const struct text_cell cell = cell_trimmed(r->cells[column]);
+    const bool wants_moment = c->wanted == SDB_READER_DATE || c->wanted == SDB_READER_TIMESTAMP ||
+                              c->wanted == SDB_READER_TIMESTAMPTZ;
+    struct parsed_cell parsed = {.class = CLASS_TEXT};
+    char advice[NOTICE_BYTES / 2];
+
+    if (cell.size) sdb__cell_parse(c, &cell, options_order(reader_options(r)), &parsed);
+    if (wants_moment && parsed.class == CLASS_NUMBER)
+        (void)snprintf(advice, sizeof advice, "it is a number; if it is a serial date or a Unix "
+                       "time, load it as a number and convert it in SQL");
+    else if (reader_column_wants_numbers(c) && !c->is_requested && sdb__cell_is_amount(&cell))
+        (void)snprintf(advice, sizeof advice, "use %s to drop a currency, or to read 12%% as 0.12",
+                       sdb__column_type_option(c, reader_options(r), "decimal").text);
+    else if (c->wanted == SDB_READER_DATE && parsed.class == CLASS_MOMENT &&
+             parsed.moment.traits & MOMENT_TIME && parsed.moment.orders & c->format.order)
+        (void)snprintf(advice, sizeof advice, "it has a time of day, so make it a TIMESTAMP");
+    else
+        return SDB_OK;
+    return READER_BAD_ROW(r, "%s does not fit the %s column %s; %s", EXCERPT(cell.text, cell.size),
+                          reader_column_type_name(c), EXCERPT(c->name, strlen(c->name)), advice);
+}
+
 static sdb_status fail_misfit(const sdb_reader *r, unsigned column)
 {
     const struct reader_column *c = &r->columns[column];
@@ -238,6 +265,7 @@ static sdb_status fail_misfit(const sdb_reader *r, unsigned column)
         return READER_BAD_ROW(r, "%s does not fit the %s column %s",
                               EXCERPT(cell->text, cell->size), reader_column_type_name(c),
                               EXCERPT(c->name, strlen(c->name)));
+    TRY(fail_other_kind(r, column));
     return READER_BAD_ROW(r,
                           "%s does not fit the %s column %s; use %s if it means a missing value, "
                           "or %s to skip such rows",
@@ -257,6 +285,15 @@ static INLINE bool is_missing(const sdb_reader *r, const struct text_cell *cell)
     return !cell->size || (null_text && cell_equals(cell, null_text));
 }
 
+/* NaN is NULL among numbers, as in JSON and Parquet. A word such as Nan is not meant. */
+static bool is_nan(const sdb_reader *r, const struct reader_column *c, const struct text_cell *cell)
+{
+    return (cell->size == 3 || cell->size == 4) && !c->is_undecided &&
+           (cell->kind == CELL_PLAIN || (cell->kind == CELL_QUOTED && r->layout.quotes_all)) &&
+           (c->wanted == TYPE_INFERRED || reader_column_wants_numbers(c)) &&
+           (cell_equals(cell, "NaN") || cell_equals(cell, "nan") || cell_equals(cell, "-nan"));
+}
+
 /* A cell that is not missing, of a column that is not certain to be text. SDB_END: a misfit. */
 static sdb_status take_parsed(sdb_reader *r, struct reader_column *c, const struct text_cell *cell,
                               struct value *out)
@@ -266,8 +303,9 @@ static sdb_status take_parsed(sdb_reader *r, struct reader_column *c, const stru
     struct parsed_cell parsed = {.class = CLASS_TEXT};
 
     if (trimmed.size) sdb__cell_parse(c, &trimmed, options_order(reader_options(r)), &parsed);
-    /* "" and spaces are NULL in a typed column, and text in a text column. */
-    if (!trimmed.size && (!is_json || c->wanted != TYPE_INFERRED)) {
+    /* "", spaces and NaN are NULL in a typed column, and text in a text column. */
+    if (trimmed.size ? parsed.class == CLASS_TEXT && is_nan(r, c, &trimmed)
+                     : !is_json || c->wanted != TYPE_INFERRED) {
         if (c->format.type != SDB_READER_TEXT) *out = value_null();
         if (r->phase != PHASE_FINAL) c->profile.has_blank = true;
         return SDB_OK;

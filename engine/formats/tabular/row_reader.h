@@ -26,6 +26,7 @@ struct target_column {
     bool is_blob, is_json; /* as declared */
     bool is_nested;        /* a list or struct, or JSON that has such a shape */
     bool is_undecided;     /* it was empty in the first file */
+    bool ignores_offset;   /* as a DATE, TIMESTAMP or TIME, it does not convert to UTC */
 };
 
 struct target {

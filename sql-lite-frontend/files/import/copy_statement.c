@@ -245,7 +245,8 @@ static sdb_status copy_from_file(struct copy_job *job)
 {
     const struct copy *copy = job->copy;
     struct table_load load = {.sql = job->stmt->sql, .path = copy->path,
-                              .table = copy->table->name, .copy = copy};
+                              .table = copy->table->name, .copy = copy,
+                              .runs_in_standard = job->stmt->parse.is_standard};
     sdb_import_result result = {.size = sizeof result};
 
     TRY(take_compression_option(job));
@@ -262,7 +263,8 @@ sdb_status sdb__copy_run(sdb_stmt *stmt)
     struct copy_job job = {
         stmt, stmt->parse.statement->copy,
         .options = {sizeof job.options,
-                    .flags = SDB_IMPORT_SQL_MESSAGES | SDB_IMPORT_KEEP_EMPTY_ROWS}};
+                    .flags = SDB_IMPORT_SQL_MESSAGES | IMPORT_COPY_MESSAGES |
+                             SDB_IMPORT_KEEP_EMPTY_ROWS}};
     const char *obstacle = sdb__file_access_obstacle(stmt->sql);
 
     if (obstacle) return FAIL(SDB_DENIED, "COPY is disabled, because %s", obstacle);

@@ -22,6 +22,7 @@
 #include "sql-lite-frontend/schema/strict.h"
 #include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/nested_value.h"
+#include "sql-lite-frontend/types/written_time.h"
 
 enum { SAMPLE_ROWS = 10000 };
 
@@ -107,6 +108,15 @@ static bool is_embedding_column(const struct table *table, const char *name)
                            column_is_vector(&table->columns[column], &(struct embedding){0}));
 }
 
+static bool ignores_offset(const struct table_load *load, const struct table *table,
+                           const char *name)
+{
+    const int number = table && table->columns ? sdb__table_column(table, name) : -1;
+
+    return load->runs_in_standard && number >= 0 &&
+           sdb__written_time_is_stored(table, &table->columns[number]);
+}
+
 static const char *keep_column(struct table_load *load, sdb_stmt *stmt, unsigned column)
 {
     const sdb_slice text = sdb_stmt_text(stmt, column);
@@ -156,8 +166,9 @@ static sdb_status find_target(struct table_load *load)
                 (struct target_column){name, SDB_READER_TEXT, .is_json = true, .is_nested = true};
             load->may_alter |= load->is_standard && (!load->copy || load->is_inferred);
         } else {
-            columns[load->target.count++] =
+            columns[load->target.count] =
                 describe_column(name, type, is_strict || (table && is_marked_column(table, name)));
+            columns[load->target.count++].ignores_offset = ignores_offset(load, table, name);
         }
     }
     sdb_stmt_free(stmt);
@@ -532,7 +543,8 @@ static int forward_progress(void *route, uint64_t done, uint64_t total)
 sdb_status sdb_import_table(sdb_sql *sql, const char *path, const char *table, const char *engine,
                             const sdb_import_options *options, sdb_import_result *out_result)
 {
-    struct table_load load = {.sql = sql, .path = path, .table = table, .engine = engine};
+    struct table_load load = {.sql = sql, .path = path, .table = table, .engine = engine,
+                              .runs_in_standard = sql->is_standard};
     struct warning_route route = {.sql = sql};
     sdb_import_options routed;
 

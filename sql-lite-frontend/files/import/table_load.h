@@ -14,6 +14,7 @@ struct loaded_column {
 struct table_load {
     sdb_sql *sql;
     const char *path, *table, *engine;
+    bool runs_in_standard;   /* the dialect of the statement, or else of the connection */
     const struct copy *copy; /* COPY FROM, which needs a table and fills it by position */
     sdb_import_options options;
     struct arena arena;

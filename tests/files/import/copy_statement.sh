@@ -63,4 +63,50 @@ COPY t TO 'o' (PARTITION_BY (id))|no option PARTITION_BY
 COPY t TO '/dev/full' (FORMAT parquet)|No space
 END
 is "$("$sdb" t.sdb 'SELECT count(*) FROM pair') $(cat one.csv*)" "5 v" "a failure changes nothing"
+
+printf 'caf\351,n/a,1/31/55\nx,$5,1/31/24\ny,7,1/31/24\n' >odd.csv
+options="HEADER false"
+while IFS='|' read -r advice option; do
+    run "$sdb" :memory: "CREATE TABLE o(a TEXT, b REAL, c DATE); COPY o FROM 'odd.csv' ($options)"
+    like "$status:$err" "1:*$advice*" "an error names $advice as COPY takes it"
+    options="$options, $option"
+done <<'END'
+ENCODING 'NAME'|ENCODING 'windows-1252'
+CENTURY 1900|CENTURY 1900
+NULL 'TEXT'|NULL 'n/a'
+TYPES 'b:decimal'|TYPES 'b:decimal'
+END
+is "$("$sdb" :memory: "CREATE TABLE o(a TEXT, b REAL, c DATE); COPY o FROM 'odd.csv' ($options);
+    SELECT * FROM o LIMIT 2" | tr '\n' ';')" "café||1955-01-31;x|5.0|2024-01-31;" "and those load it"
+
+late='2024-01-31 23:30:00-05:00' utc='2024-02-01 04:30:00'
+printf 'd,ts,t,tz\n%s,%s,23:30:00-05,%s\n' "$late" "$late" "$late" >late.csv
+printf '{"d":"%s","ts":"%s","t":"23:30Z","tz":"%s"}\n' "$late" "$late" "$late" >late.json
+for load in "COPY z FROM 'late.csv'" "COPY z FROM 'late.json'" \
+    "INSERT INTO z VALUES ('$late', '$late', '23:30:00-05', '$late')"; do
+    for engine in "" "ENGINE = COLUMN"; do
+        run "$sdb" -dialect standard :memory: \
+            "CREATE TABLE z(d DATE, ts TIMESTAMP, t TIME, tz TIMESTAMPTZ) $engine" "$load" \
+            "SELECT * FROM z WHERE t = '23:30:00+02:00'"
+        is "$out$err" "2024-01-31|2024-01-31 23:30:00|23:30:00|$utc+00" \
+            "only a TIMESTAMPTZ counts the offset: $load $engine"
+    done
+done
+printf 'ts,v\n%s,1\n' "$late" >late.csv
+while IFS='|' read -r dialect kind time; do
+    run "$sdb" -dialect "$dialect" :memory: "CREATE TABLE z(ts TIMESTAMP, v REAL) $kind" \
+        "COPY z FROM 'late.csv'" "import late.csv --table z" "SELECT ts FROM z"
+    like "$status:$out" "0:*$time
+$time" "COPY and import agree for a $dialect table $kind"
+done <<END
+standard||2024-01-31 23:30:00
+sqlite|STRICT|$utc
+END
+is "$("$sdb" -dialect standard :memory: "CREATE TABLE z(ts TIMESTAMP, v REAL) ENGINE = SERIES" \
+    "COPY z FROM 'late.csv'" "INSERT INTO z VALUES ('2024-01-31 23:31:00-05:00', 2)" \
+    "SELECT min(ts), count(*) FROM z WHERE ts >= '$late'")" "$utc|2" \
+    "the time of a series is an instant"
+is "$("$sdb" -dialect standard :memory: "SELECT '24:00:00+01'::TIME, '7:30:00.5 -02:00'::TIME,
+    TRY_CAST('7:30x' AS TIME), TRY_CAST('7:30+01' AS DATE)")" "24:00:00|07:30:00.5||" \
+    "a cast also ignores the offset of a time of day"
 done_testing
