@@ -77,7 +77,8 @@ NULL 'TEXT'|NULL 'n/a'
 TYPES 'b:decimal'|TYPES 'b:decimal'
 END
 is "$("$sdb" :memory: "CREATE TABLE o(a TEXT, b REAL, c DATE); COPY o FROM 'odd.csv' ($options);
-    SELECT * FROM o LIMIT 2" | tr '\n' ';')" "café||1955-01-31;x|5.0|2024-01-31;" "and those load it"
+    SELECT * FROM o LIMIT 2" | tr '\n' ';')" "café||1955-01-31;x|5.0|2024-01-31;" \
+    "and those load it"
 
 late='2024-01-31 23:30:00-05:00' utc='2024-02-01 04:30:00'
 printf 'd,ts,t,tz\n%s,%s,23:30:00-05,%s\n' "$late" "$late" "$late" >late.csv

@@ -133,7 +133,8 @@ run "$sdb" -dialect standard :memory: ".import --keep-going uneven.csv a" \
     "SELECT (SELECT sum(y) FROM a), count(*) FROM b"
 is "$status:$out" "0:2|2" "a typed .import takes the options that its errors name"
 run "$sdb" :memory: ".import --keep-going uneven.csv a"
-like "$err" "*--keep-going applies only to a new table in the standard dialect*" "an untyped one not"
+like "$err" "*--keep-going applies only to a new table in the standard dialect*" \
+    "an untyped one refuses them"
 
 # ---- the standard dialect
 cat >posts.jsonl <<'END'
