@@ -118,7 +118,7 @@ static sdb_status guess_layout(sdb_reader *r, struct csv_guess *guess)
 
         (void)snprintf(above, sizeof above, "%llu", (unsigned long long)options.skip);
         (void)snprintf(with, sizeof with, "%llu",
-                       (unsigned long long)(options.skip + guess->lines));
+                       (unsigned long long)options.skip + guess->lines);
         return IMPORT_FAIL(&options, SDB_INVALID, "the first row starts with '#', and may be a "
                            "comment or the header; use %s if it is a comment, or else %s",
                            OPTION(&options, "skip", with), OPTION(&options, "skip", above));

@@ -64,7 +64,7 @@ COPY t TO '/dev/full' (FORMAT parquet)|No space
 END
 is "$("$sdb" t.sdb 'SELECT count(*) FROM pair') $(cat one.csv*)" "5 v" "a failure changes nothing"
 
-printf 'caf\351,n/a,1/31/55\nx,$5,1/31/24\ny,7,1/31/24\n' >odd.csv
+printf 'caf\351,n/a,1/31/55\nx,5 USD,1/31/24\ny,7,1/31/24\n' >odd.csv
 options="HEADER false"
 while IFS='|' read -r advice option; do
     run "$sdb" :memory: "CREATE TABLE o(a TEXT, b REAL, c DATE); COPY o FROM 'odd.csv' ($options)"
