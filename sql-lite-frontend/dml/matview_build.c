@@ -155,6 +155,17 @@ static sdb_status fill_maintained(sdb_stmt *host, const struct matview_query *qu
     return status;
 }
 
+/*
+ * Only stored rows need the names of release 0.6.0. Those of a maintained view must go on matching
+ * its query, also after a refresh, a migration or a dump.
+ */
+static bool may_compute_old_names(const sdb_stmt *stmt, const struct table *view)
+{
+    return view->materialization == MATERIALIZED_CURRENT &&
+           (!stmt || stmt->parse.statement->kind != STATEMENT_CREATE_VIEW ||
+            dump_is_loading(stmt->sql));
+}
+
 /* `stmt` is NULL in a migration, which no authorizer sees. */
 static sdb_status fill_view(sdb_stmt *stmt, sdb_stmt *host, const struct table *view,
                             struct matview_writer *store)
@@ -167,6 +178,8 @@ static sdb_status fill_view(sdb_stmt *stmt, sdb_stmt *host, const struct table *
                            stmt ? session_guard(host->sql) : NULL, host->planner.next_source,
                            &query));
     if (query.refusal) return FAIL(SDB_INVALID, "%s", query.refusal);
+    if (query.name_error && !given && !may_compute_old_names(stmt, view))
+        return FAIL(SDB_INVALID, "%s", query.name_error);
     TRY(claim_sources(host, &query));
     TRY(sdb__matview_writer_begin(store, table_txn(&host->run, view), view->keyspace));
     if (!given) {
@@ -210,7 +223,7 @@ sdb_status sdb__matview_refill(struct sdb_stmt *stmt, const struct table *view)
 }
 
 /* Runs the query without any effect. */
-static sdb_status compute_view(sdb_stmt *host, const struct table *view)
+static sdb_status compute_view(sdb_stmt *host, const struct table *view, bool as_new)
 {
     uint64_t checksum = 0;
     struct matview_query query;
@@ -218,20 +231,26 @@ static sdb_status compute_view(sdb_stmt *host, const struct table *view)
     TRY(sdb__matview_query(&host->arena, host->run.schema, view, NULL, host->planner.next_source,
                            &query));
     if (query.refusal) return FAIL(SDB_INVALID, "%s", query.refusal);
+    if (query.name_error && as_new) return FAIL(SDB_INVALID, "%s", query.name_error);
     return sdb__matview_encode_input(host, &query, (struct matview_encoder){
                             .take = sdb__matview_add_to_checksum, .context = &checksum});
 }
 
-sdb_status sdb__matview_check_as_new(const struct run *run, const struct table *view)
+static sdb_status try_computing(const struct run *run, const struct table *view, bool as_new)
 {
     sdb_status status;
     sdb_stmt *host;
 
     if (view->materialization != MATERIALIZED_CURRENT) return SDB_OK;
     TRY(sdb__matview_open_host(run, run->sql->schema, &host));
-    status = compute_view(host, view);
+    status = compute_view(host, view, as_new);
     nested_free(host);
     return status;
+}
+
+sdb_status sdb__matview_check_as_new(const struct run *run, const struct table *view)
+{
+    return try_computing(run, view, true);
 }
 
 sdb_status sdb__matview_start_recording(const struct run *run, const struct schema *schema,
@@ -241,7 +260,7 @@ sdb_status sdb__matview_start_recording(const struct run *run, const struct sche
     sdb_stmt *host;
 
     TRY(sdb__matview_open_host(run, schema, &host));
-    status = compute_view(host, view);
+    status = compute_view(host, view, false);
     nested_free(host);
     if (status != SDB_OK) return matview_is_row_error(status) ? SDB_END : status;
     return fill_in_host(NULL, run, schema, view);
@@ -273,7 +292,7 @@ bool sdb__matview_may_drift(const struct schema *schema, const struct table *vie
 static sdb_status fill_from_dump(struct sdb_stmt *stmt, const struct table *view)
 {
     struct sdb_sql *sql = stmt->sql;
-    const sdb_status status = sdb__matview_check_as_new(&stmt->run, view);
+    const sdb_status status = try_computing(&stmt->run, view, false);
     char what[WARNING_BYTES];
 
     if (status == SDB_OK) return fill_in_host(stmt, &stmt->run, sql->schema, view);

@@ -14,6 +14,11 @@
  * SQLite refuses some names in a group that can mean only one column. A statement in its dialect
  * does too, but stored text keeps working: see group_has_sqlite_limits(). A materialized view has
  * the standard dialect's order and names, by which its rows are stored.
+ *
+ * The rows of a materialized view can be read only if its query resolves. If a stored one does not,
+ * it is resolved with `has_old_names`, by the rules of release 0.6.0: a group with an alias is a
+ * plain subquery, a subquery calls a rowid "rowid", and of several rowids, hidden columns or left
+ * columns of USING, the first is meant.
  */
 #ifndef SDB_SQL_FROM_COLUMNS_H
 #define SDB_SQL_FROM_COLUMNS_H

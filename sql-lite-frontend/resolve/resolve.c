@@ -338,6 +338,7 @@ static void resolve_from(struct resolver *r, struct select *core)
     struct source *unjoined = core->from.first;
 
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next) {
+        if (r->has_old_names && s->alias && source_is_group(s)) s->select->grouped = false;
         sdb__resolve_source(r, s, core);
         sdb__use_check_source(r, s);
         if (s->column_aliases) sdb__resolve_column_aliases(r, s);

@@ -44,6 +44,7 @@ struct resolver {
     bool is_lenient;    /* an operation with a type error keeps SQLite's meaning */
     bool is_materialized;    /* the query of a materialized view, whose results are stored */
     bool is_maintained;      /* that view is maintained: a write recomputes rows to find them */
+    bool has_old_names;      /* that view needs the names of release 0.6.0 (from_columns.h) */
     bool only_describes; /* the columns of a view are listed, and its query is not run */
     bool builtins_only; /* the library wrote this query: ignore user-defined functions */
     struct with *with; /* whose select is resolved next */

@@ -170,7 +170,8 @@ const char **sdb__written_names(struct resolver *r, const struct select *core)
     const char **names = NULL;
     unsigned position = 0;
 
-    if (!core->is_standard && r->at.queries <= r->view_queries + 1) return NULL;
+    if (!core->is_standard && (r->at.queries <= r->view_queries + 1 || r->has_old_names))
+        return NULL;
     for (const struct item *i = core->result.first; i; i = i->next, position++) {
         const struct expr *x = i->expr;
 

@@ -99,9 +99,37 @@ START_TEST(a_materialized_view_keeps_its_stored_columns)
     DO("BEGIN; PRAGMA loading_dump = ON");
     DO(ambiguous);
     GIVES("COMMIT; INSERT INTO price VALUES (30, 1); SELECT r FROM m ORDER BY r", "1;2");
+    GIVES("REINDEX; REFRESH MATERIALIZED VIEW m; SELECT r FROM m ORDER BY r", "1;2");
     GIVES("CREATE MATERIALIZED VIEW n REFRESH ON DEMAND AS SELECT *, price.rowid FROM one, "
           "((SELECT name, sku FROM product) JOIN price USING (sku));"
           "SELECT name FROM pragma_table_info('n')", "n;name;sku;cents;_ROWID_");
+}
+END_TEST
+
+/* Release 0.6.0 accepted these queries. A dump restores the rows as this test does. */
+START_TEST(an_on_demand_view_keeps_its_rows_if_a_name_is_now_refused)
+{
+    static const char *const queries[][2] = {
+        {"SELECT rowid FROM product, price", "ambiguous column name"},
+        {"SELECT sku FROM (product CROSS JOIN price) AS j", "ambiguous column name: sku"},
+        {"SELECT j.\"sku:1\" FROM (product CROSS JOIN price) AS j", "no such column: j.sku:1"},
+        {"SELECT stock.sku FROM stock, (stock CROSS JOIN one) AS j", "ambiguous column name"},
+        {"SELECT rowid FROM (SELECT oid FROM product)", "no such column: rowid"},
+        {"SELECT 1 FROM stock, product RIGHT JOIN price USING (sku)", "ambiguous"}};
+    char text[256];
+
+    (void)snprintf(text, sizeof text, "CREATE MATERIALIZED VIEW m REFRESH ON DEMAND AS %s",
+                   queries[_i][0]);
+    BALKS(text, "materialized view");
+    (void)snprintf(text, sizeof text, "CREATE DEFERRED MATERIALIZED VIEW m REFRESH ON DEMAND AS %s",
+                   queries[_i][0]);
+    DO(text);
+    DO("REFRESH MATERIALIZED VIEW m INSERT VALUES (7)");
+    BALKS("REFRESH MATERIALIZED VIEW m", queries[_i][1]);
+    GIVES("SELECT * FROM m", "7");
+    GIVES("CREATE MATERIALIZED VIEW n REFRESH ON DEMAND AS SELECT * FROM m; SELECT * FROM n", "7");
+    BALKS("CREATE DEFERRED MATERIALIZED VIEW o REFRESH ON DEMAND AS SELECT missing FROM m",
+          "no such column: missing");
 }
 END_TEST
 
@@ -250,6 +278,7 @@ int main(void)
     tcase_add_test(cases, ambiguous_names_are_refused);
     tcase_add_loop_test(cases, views_keep_the_names_that_only_sqlite_refuses, 0, 5);
     tcase_add_test(cases, a_materialized_view_keeps_its_stored_columns);
+    tcase_add_loop_test(cases, an_on_demand_view_keeps_its_rows_if_a_name_is_now_refused, 0, 6);
     tcase_add_test(cases, conversion_reports_joins_that_the_dialects_read_differently);
     tcase_add_loop_test(cases, a_merged_column_has_the_value_of_the_preserved_side, 0, 2);
     tcase_add_test(cases, a_merged_column_has_the_affinity_of_the_left_side);

@@ -11,6 +11,7 @@
  */
 #include "sql-lite-frontend/dml/matview/matview_query.h"
 
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/matview/matview_inputs.h"
 #include "sql-lite-frontend/func/moving_aggregates.h"
@@ -310,6 +311,32 @@ static void resolve_definition(struct resolver *r, struct select *select)
     r->guard = outer;
 }
 
+/*
+ * After the query has failed to resolve: parses it again, and tries the names of release 0.6.0
+ * (resolve/from_columns.h). Returns the first error if that succeeds. Otherwise that error stands.
+ */
+static APART const char *resolve_with_old_names(struct resolver *r)
+{
+    struct parse *p = r->p;
+    const char *error = sdb__string_keep(p->arena, sdb_errmsg(), strlen(sdb_errmsg()));
+    size_t size;
+
+    assert(p->status == SDB_INVALID && !r->has_old_names);
+    if (!error) {
+        p->status = SDB_NOMEM;
+        return NULL;
+    }
+    sdb__status_aside_begin();
+    r->has_old_names = true;
+    p->status = sdb__parse_statement(p->arena, p->text, (size_t)(p->end - p->text), p, &size);
+    if (p->status == SDB_OK) resolve_definition(r, p->statement->definition->select);
+    sdb__status_aside_end();
+    if (p->status == SDB_OK) return error;
+    p->status = p->status == SDB_NOMEM ? FAIL(SDB_NOMEM, "out of memory resolving the view")
+                                       : SDB_INVALID;
+    return NULL;
+}
+
 static bool has_no_refusal(void *query, struct expr *x)
 {
     struct matview_query *q = query;
@@ -327,17 +354,20 @@ static sdb_status split_view(struct resolver *r, struct matview_query *out)
 
     *out = (struct matview_query){.store = r->next_source++};
     r->is_materialized = true;
+    r->has_old_names = false; /* a view that reads this one may have them */
     r->builtins_only = r->is_maintained = is_maintained;
     if (is_maintained) sdb__matview_check_syntax(r, d->select);
     TRY(r->p->status);
     resolve_definition(r, d->select);
+    if (r->p->status == SDB_INVALID) out->name_error = resolve_with_old_names(r);
     TRY(r->p->status);
+    d = r->p->statement->definition;
     if (d->keys.count && d->keys.count != d->select->column_count)
         sdb__parse_fail(r->p, SDB_INVALID, NOWHERE, "expected %u columns but got %u", d->keys.count,
                         d->select->column_count);
     if (is_maintained) sdb__matview_check_resolved(r, d->select);
     TRY(r->p->status);
-    out->refusal = r->p->view_refusal;
+    if (!out->name_error) out->name_error = r->p->view_refusal;
     if (is_maintained) (void)sdb__select_walk(d->select, NULL, has_no_refusal, out);
     if (is_maintained) split_maintained(&s, r, d->select);
     else split_snapshot(&s, d->select);

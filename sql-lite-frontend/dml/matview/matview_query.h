@@ -22,6 +22,7 @@ struct matview_query {
     unsigned drift;        /* DRIFT_ bits. With any, the input ends with its rows' identities. */
     bool join_may_fail;    /* for rows that another plan of the input would not test */
     const char *refusal;   /* the error that computing it raises; may be NULL */
+    const char *name_error; /* why it resolves only with the names of release 0.6.0; may be NULL */
 };
 
 /* Parses and splits a view. Its sources are numbered from `first_source`. `guard` may be NULL. */
