@@ -42,6 +42,8 @@ last="date(a, 'end of month')"
 days="INSERT INTO t VALUES('2024-01-01'); INSERT INTO t VALUES('2024-01-02')"
 check "a difference of times" "fails a CHECK" "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP,
     CHECK (b - a >= 0)) STRICT; INSERT INTO t VALUES($ten', '2024-01-02 10:00:00')"
+check "a time of day beside a date" "fails a CHECK" "/* sdb:standard */ CREATE TABLE
+    t(day DATE, CHECK (day < $ten')); INSERT INTO t VALUES('2024-01-31')"
 check "a new modifier" "fails a CHECK" "CREATE TABLE t(a, CHECK (a = $last)); $days"
 check "a CHECK of its result" "fails a CHECK" \
     "CREATE TABLE t(a, g AS ($last), CHECK (a = g)); $days"
@@ -73,6 +75,20 @@ run "$sdb" keys.sdb "$declared BEGIN; CREATE TABLE t(a TIMESTAMP UNIQUE) STRICT;
     INSERT INTO t VALUES($ten.5'); INSERT INTO t VALUES($ten.50'); INSERT INTO t VALUES($ten.6');
     INSERT INTO t VALUES($ten.60'); COMMIT"
 is "$(echo "$err" | grep -c 'two rows are equal')" 2 "each row that needs an exception warns"
+
+"$sdb" words.sdb "$declared BEGIN; CREATE TABLE t(p DECIMAL(5, 2), s TEXT, CHECK (p > s OR p > 0))
+    STRICT; INSERT INTO t VALUES(1.5, 'abc'); COMMIT"
+"$sdb" words.sdb .dump >words.sql
+run "$sdb" words_copy.sdb ".read words.sql" "SELECT * FROM t"
+is "$status:$out" "0:1.50|abc" "a row loads although its CHECK now refuses to compare it"
+
+"$sdb" names.sdb "$declared BEGIN; CREATE TABLE a(k); CREATE TABLE b(k); INSERT INTO a VALUES(5);
+    INSERT INTO b VALUES(6); CREATE MATERIALIZED VIEW m AS SELECT rowid AS r FROM a, b;
+    CREATE DEFERRED MATERIALIZED VIEW d REFRESH ON DEMAND AS SELECT k FROM (a, b) AS j;
+    REFRESH MATERIALIZED VIEW d INSERT VALUES (7); COMMIT"
+"$sdb" names.sdb .dump >names.sql
+run "$sdb" names_copy.sdb ".read names.sql" "SELECT * FROM m, d"
+is "$status:$out:$err" "0:1|7:" "materialized views with ambiguous names keep their rows"
 
 run "$sdb" plain.sdb "PRAGMA foreign_keys=OFF; BEGIN;
     CREATE TABLE t(a TIMESTAMP PRIMARY KEY, b TIMESTAMP, CHECK (nullif(a, b) IS NOT NULL)) STRICT;

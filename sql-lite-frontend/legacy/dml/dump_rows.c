@@ -50,6 +50,19 @@ static bool is_stored_operand(const struct table *table, const struct expr *x)
     return x->kind == EXPR_NAME && !(named_column(table, x) && named_column(table, x)->generated);
 }
 
+/* Whether a comparison converts `x`, a column or a literal, to the type of the column `other`. */
+static bool is_converted_beside(const struct table *table, const struct expr *x,
+                                const struct expr *other)
+{
+    const struct column *typed = x && other ? named_column(table, other) : NULL;
+
+    if (!typed || !typed->strict.type || typed->strict.type == STRICT_TEXT) return false;
+    if (x->kind == EXPR_VALUE)
+        return x->value.type == VALUE_TEXT ||
+               (x->value.type == VALUE_REAL && typed->strict.type == STRICT_DECIMAL);
+    return named_column(table, x) && named_column(table, x)->strict.type != typed->strict.type;
+}
+
 static bool compares_stored_operands(const struct table *table, const struct expr *x)
 {
     const bool compares = x->kind == EXPR_BINARY ? x->op >= OP_EQ && x->op <= OP_IS_NOT
@@ -70,7 +83,10 @@ static bool calls_simple_function(const struct expr *x)
 /* NOLINTNEXTLINE(misc-no-recursion): the parser limits the depth of an expression */
 bool sdb__expr_may_have_changed(const struct table *table, const struct expr *x)
 {
-    if (!x || compares_stored_operands(table, x)) return false;
+    if (!x) return false;
+    if (compares_stored_operands(table, x))
+        return is_converted_beside(table, x->left, x->right) ||
+               is_converted_beside(table, x->right, x->left);
     const struct column *column = named_column(table, x);
 
     if (column)

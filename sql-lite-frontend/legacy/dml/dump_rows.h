@@ -30,7 +30,7 @@ static inline bool dump_has_row_of(const struct writer *w)
 
 /*
  * Whether a release can have computed an unresolved expression of a table differently. It is false
- * only for comparisons, arithmetic and a few simple functions of plain columns.
+ * only for comparisons that convert nothing, and arithmetic and simple functions of plain columns.
  */
 bool sdb__expr_may_have_changed(const struct table *table, const struct expr *x);
 /* Whether two rows that are equal in an index may have been distinct in the dump's source. */
