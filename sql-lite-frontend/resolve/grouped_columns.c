@@ -5,7 +5,7 @@
 #include "sql-lite-frontend/expr/alike.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
-#include "sql-lite-frontend/types/type_param.h"
+#include "sql-lite-frontend/types/param_literal.h"
 
 /* ---- the terms ---------------------------------------------------------------------------- */
 
@@ -25,28 +25,9 @@ void sdb__identify_result(struct resolver *r, struct expr *x)
     if (!x->identity && !x->owner) x->identity = (uint32_t)++r->next_source;
 }
 
-/* A parameter with a type has a second number (types/type_param.h). */
-static int param_index(const struct parse *p, const struct expr *x)
-{
-    return x->column - 1 - (x->column > p->params ? p->params : 0);
-}
-
 static bool is_same_param(struct parse *p, const struct expr *x, const struct expr *y)
 {
     return param_index(p, x) == param_index(p, y);
-}
-
-static bool has_same_binding(struct parse *p, const struct expr *x, const struct expr *y)
-{
-    struct param_type *a, *b;
-
-    if (is_same_param(p, x, y) || !p->param_types) return is_same_param(p, x, y);
-    a = &p->param_types[param_index(p, x)];
-    b = &p->param_types[param_index(p, y)];
-    a->plan_is_incomplete = true; /* the plan holds only for these values */
-    return a->bound.type == b->bound.type && a->bound.places == b->bound.places &&
-           a->bound.nested.nested == b->bound.nested.nested && a->value->type == b->value->type &&
-           sdb__value_compare(a->value, b->value, ORDERED_BYTES) == 0;
 }
 
 /* A source that reads a file, a materialized view or an eponymous module has its own table. */
@@ -64,37 +45,39 @@ static bool tables_alike(const struct source *x, const struct source *y)
 }
 
 static const struct alike_rules by_number = {is_same_param, tables_alike};
-static const struct alike_rules by_value = {has_same_binding, tables_alike};
+static const struct alike_rules by_value = {sdb__params_are_equal, tables_alike};
 
 static bool is_leaf(const struct expr *x)
 {
     return x->kind == EXPR_VALUE || x->kind == EXPR_PARAM || x->kind == EXPR_COLUMN;
 }
 
-static bool is_earlier_term(const struct select *core, const struct item *end, const struct expr *x)
-{
-    const struct item *term = core->group.first;
-
-    while (term != end && term->expr != x) term = term->next;
-    return term != end;
-}
-
-/* The result or earlier term that `x`, which is in `term`, stands for. NULL: there is none. */
+/*
+ * The result or earlier term that `x`, which is in `term`, stands for. NULL: there is none.
+ * `is_taken` marks the results that earlier terms are. If it is NULL, several terms may be one.
+ */
 static struct expr *find_original(struct parse *p, const struct select *core,
-                                  const struct item *term, const struct expr *x, bool matches_all)
+                                  const struct item *term, const struct expr *x,
+                                  const bool *is_taken)
 {
-    const struct alike_rules *rules = matches_all ? &by_value : &by_number;
+    const struct alike_rules *rules = is_taken ? &by_number : &by_value;
+    unsigned position = 0;
 
     for (const struct item *i = core->result.first; x->identity && i; i = i->next)
         if (i->expr->identity == x->identity) return i->expr;
     if (is_leaf(x)) return NULL;
-    for (const struct item *i = core->result.first; i; i = i->next)
-        if ((matches_all || !is_earlier_term(core, term, i->expr)) &&
-            !sdb__expr_is_check(i->expr) && sdb__expr_alike(p, i->expr, x, rules))
+    for (const struct item *i = core->result.first; i; i = i->next, position++)
+        if (!(is_taken && is_taken[position]) && !sdb__expr_is_check(i->expr) &&
+            sdb__expr_alike(p, i->expr, x, rules))
             return i->expr;
-    for (const struct item *i = core->group.first; matches_all && i != term; i = i->next)
+    for (const struct item *i = core->group.first; !is_taken && i != term; i = i->next)
         if (sdb__expr_alike(p, i->expr, x, rules)) return i->expr;
     return NULL;
+}
+
+static void mark_taken_result(const struct select *core, const struct expr *term, bool *is_taken)
+{
+    for (const struct item *i = core->result.first; i; i = i->next) *is_taken++ |= i->expr == term;
 }
 
 static bool is_not_owned_by(void *core, struct expr *x)
@@ -110,7 +93,8 @@ static bool is_no_window(void *context, struct expr *x)
 
 void sdb__resolve_group_terms(struct resolver *r, struct select *core, bool has_sets)
 {
-    const bool matches_all = has_sets || core->is_standard;
+    bool *is_taken = has_sets || core->is_standard || !core->group.count
+                         ? NULL : sdb__parse_array(r->p, core->result.count, sizeof *is_taken);
 
     for (const struct item *i = core->result.first; i; i = i->next)
         sdb__identify_result(r, i->expr);
@@ -119,7 +103,7 @@ void sdb__resolve_group_terms(struct resolver *r, struct select *core, bool has_
     core->may_window = false;
     for (struct item *term = core->group.first; term && r->p->status == SDB_OK; term = term->next) {
         struct expr **at = &term->expr;
-        struct expr *original = find_original(r->p, core, term, *at, matches_all);
+        struct expr *original = find_original(r->p, core, term, *at, is_taken);
 
         if (!sdb__expr_walk(*at, is_no_window, NULL))
             sdb__parse_fail(r->p, SDB_INVALID, (*at)->at, "misuse of window function in GROUP BY");
@@ -128,9 +112,10 @@ void sdb__resolve_group_terms(struct resolver *r, struct select *core, bool has_
                             "aggregate functions are not allowed in the GROUP BY clause");
         if (!original && (*at)->kind == EXPR_COLLATE) {
             at = &(*at)->left;
-            original = find_original(r->p, core, term, *at, matches_all);
+            original = find_original(r->p, core, term, *at, is_taken);
         }
         if (original) *at = original;
+        if (is_taken) mark_taken_result(core, term->expr, is_taken);
         (void)sdb__expr_walk(term->expr, give_identity, r);
     }
 }

@@ -11,7 +11,7 @@
  *
  * In SQLite's dialect without grouping sets, only a whole result is matched by its text, as in
  * SQLite. Otherwise two parameters are alike if their values are, like the literals that they
- * stand for. Such a statement is planned again for each run.
+ * stand for. Such a statement is planned again when they begin or cease to be equal.
  */
 #ifndef SDB_SQL_RESOLVE_GROUPED_COLUMNS_H
 #define SDB_SQL_RESOLVE_GROUPED_COLUMNS_H

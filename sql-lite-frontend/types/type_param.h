@@ -36,6 +36,8 @@ struct param_type {
     bool plan_needs_type, plan_needs_spelling, plan_needs_places;
     uint16_t unusual_classes;  /* of the values that need a plan of their own (param_literal.h) */
     struct value literal;      /* the value that has such a plan, in its arena; or NULL */
+    struct strict limit;       /* a DECIMAL that must hold the value, if it has a precision */
+    const struct param_match *matches; /* see sdb__params_are_equal; in the plan's arena */
     bool is_unbound;           /* the plan is the first, which is made before anything is bound */
     bool plan_is_incomplete;   /* see sdb__type_defer_error */
 };
@@ -43,7 +45,7 @@ struct param_type {
 /* The type that a text spells, or STRICT_TEXT. Any other value has STRICT_NONE. */
 enum strict_type sdb__spelled_type(const struct value *v);
 
-/* For a parameter with unusual classes: whether its plan serves the value that is bound. */
+/* For a parameter with unusual classes or matches: whether its plan serves the bound value. */
 bool sdb__param_fits_plan(const struct param_type *param);
 
 static inline bool is_spelled_number(enum strict_type spelled)
@@ -54,7 +56,8 @@ static inline bool is_spelled_number(enum strict_type spelled)
 /* Whether a new value of the same type may need another plan. */
 static inline bool param_type_depends_on_value(const struct param_type *param)
 {
-    return param->plan_is_incomplete || param->unusual_classes || param->plan_needs_spelling;
+    return param->plan_is_incomplete || param->unusual_classes || param->matches ||
+           param->plan_needs_spelling;
 }
 
 static inline bool param_type_has_changed(const struct param_type *param)
@@ -67,7 +70,7 @@ static inline bool param_type_has_changed(const struct param_type *param)
            (param->plan_needs_places && bound->places != planned->places) ||
            (bound->storage != planned->storage &&
             param->storages_needed & (1U << bound->storage | 1U << planned->storage)) ||
-           (param->unusual_classes && !sdb__param_fits_plan(param)) ||
+           ((param->unusual_classes || param->matches) && !sdb__param_fits_plan(param)) ||
            (param->plan_needs_spelling &&
             sdb__spelled_type(param->value) != param->planned_spelling);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_bound_text.c: bound text means what its literal means, in the standard dialect. */
+#include <sdb/access.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "tests/sql/sql_memory.h"
 
@@ -146,6 +148,84 @@ START_TEST(each_bound_value_gets_the_plan_of_its_literal)
 }
 END_TEST
 
+/* The authorizer is asked whenever a statement is planned. */
+static sdb_verdict count_question(void *count, const sdb_access *access)
+{
+    (void)access;
+    ++*(unsigned *)count;
+    return SDB_ALLOW;
+}
+
+static const struct {
+    const char *before, *after;
+    bool is_real;
+    const char *values[5]; /* the first three share a plan */
+} common_values[] = {
+    {"coalesce(", ", price)", false, {"9.5", "-120.25", "3", "1.005", "123456789.5"}},
+    {"coalesce(", ", price)", true, {"9.5", "-120.25", "0.07", "1.005", "123456789.5"}},
+    {"greatest(price, ", ")", true, {"9.5", "1.25", "4.5", "4.501", "0.30000000000000004"}},
+    {"at < ", "", false, {ZONED, "2024-01-31T21:00-05:00", "2024-02-01", "2024/2/1", "2024"}},
+    {"coalesce(", ", at)", false, {ZONED, "2024-01-31T21:00Z", "2024-02-01", "2024/2/1", ZONED}},
+    {"day = ", "", false, {ZONED, "2024-02-01 00:30+02:00", "2024-01-31", "2024/1/31", "none"}},
+    {"coalesce(", ", zoned)", false, {ZONED, "2024-01-31T21:00Z", "2024-02-01", "2024/2/1", ZONED}}
+};
+
+START_TEST(common_values_share_a_plan_and_mean_their_literals)
+{
+    const char *before = common_values[_i].before, *after = common_values[_i].after;
+    const char *quote = common_values[_i].is_real ? "" : "'";
+    char text[300], expected[100];
+    unsigned questions = 0;
+    sdb_stmt *stmt = NULL;
+
+    DO("CREATE TABLE sale(price DECIMAL(10, 2), at TIMESTAMP, day DATE, zoned TIMESTAMPTZ);"
+       "INSERT INTO sale VALUES (4.5, '2024-01-31 22:00:00', '2024-01-31', NULL)");
+    sdb_sql_on_access(sql, count_question, &questions);
+    (void)snprintf(text, sizeof text, "SELECT v::TEXT || typeof(v) FROM (SELECT %s?%s AS v "
+                   "FROM sale)", before, after);
+    OK(sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, NULL));
+    for (unsigned i = 0; i < 5; i++) {
+        const char *value = common_values[_i].values[i];
+
+        (void)snprintf(text, sizeof text, "SELECT v::TEXT || typeof(v) FROM (SELECT %s%s%s%s%s "
+                       "AS v FROM sale)", before, quote, value, quote, after);
+        (void)snprintf(expected, sizeof expected, "%s", sql_rows(sql, text));
+        questions = 0;
+        OK(*quote ? sdb_stmt_bind_text(stmt, 1, value, strlen(value))
+                  : sdb_stmt_bind_real(stmt, 1, strtod(value, NULL)));
+        OK(sdb_stmt_step(stmt));
+        ck_assert_msg(kv_is(sdb_stmt_text(stmt, 0), expected), "%s: not %s", text, expected);
+        ck_assert_msg(i == 0 || i > 2 || !questions, "%s was planned again", text);
+        sdb_stmt_reset(stmt);
+    }
+    sdb_stmt_free(stmt);
+    sdb_sql_on_access(sql, NULL, NULL);
+}
+END_TEST
+
+START_TEST(equal_parameters_in_group_by_share_a_plan)
+{
+    unsigned questions = 0;
+    sdb_stmt *stmt = NULL;
+
+    sdb_sql_on_access(sql, count_question, &questions);
+    OK(sdb_stmt_prepare(sql, "SELECT n + ? FROM t GROUP BY n + ?", SDB_SQL_WHOLE, &stmt, NULL));
+    for (int i = 0; i < 3; i++) {
+        questions = 0;
+        OK(sdb_stmt_bind_int(stmt, 1, i));
+        OK(sdb_stmt_bind_int(stmt, 2, i));
+        OK(sdb_stmt_step(stmt));
+        ck_assert_int_eq(sdb_stmt_int(stmt, 0), 7 + i);
+        ck_assert(i == 0 || !questions);
+        sdb_stmt_reset(stmt);
+    }
+    OK(sdb_stmt_bind_int(stmt, 2, 9));
+    ck_assert_int_eq(sdb_stmt_step(stmt), SDB_INVALID);
+    sdb_stmt_free(stmt);
+    sdb_sql_on_access(sql, NULL, NULL);
+}
+END_TEST
+
 START_TEST(a_long_bound_number_sorts_among_reals)
 {
     static const char *const queries[][2] = {
@@ -236,6 +316,9 @@ int main(void)
     tcase_add_test(cases, a_bound_word_is_a_condition_as_its_literal_is);
     tcase_add_loop_test(cases, a_word_is_a_condition_of_upsert_and_merge, 0, 2);
     tcase_add_test(cases, each_bound_value_gets_the_plan_of_its_literal);
+    tcase_add_loop_test(cases, common_values_share_a_plan_and_mean_their_literals, 0,
+                        sizeof common_values / sizeof *common_values);
+    tcase_add_test(cases, equal_parameters_in_group_by_share_a_plan);
     tcase_add_test(cases, a_long_bound_number_sorts_among_reals);
     tcase_add_test(cases, a_long_bound_number_passes_whole_beside_an_integer);
     tcase_add_test(cases, a_stored_choice_converts_bound_text);
