@@ -143,14 +143,6 @@ void sdb__column_fail_ambiguous(struct parse *p, const struct expr *x)
                     x->table ? x->table : "", x->table ? "." : "", x->name);
 }
 
-bool sdb__column_defer_ambiguity(struct resolver *r)
-{
-    if (r->is_materialized)
-        r->p->view_refusal = "ambiguous column name: a rowid, a hidden column or a column of "
-                             "USING is in several tables; name its table, or use ON";
-    return r->is_materialized;
-}
-
 /* ---- reading ------------------------------------------------------------------------------ */
 
 static void take_column(struct expr *x, const struct source *source, unsigned column)
@@ -352,7 +344,7 @@ static bool join_by_column(struct resolver *r, struct select *core, struct sourc
 
     find_left_operand(r->p, core, right, name, &left);
     if (!left.count) return false;
-    if ((left.count > 1 || has_second_column(right, column)) && !sdb__column_defer_ambiguity(r))
+    if ((left.count > 1 || has_second_column(right, column)) && !r->has_old_names)
         sdb__parse_fail(r->p, SDB_INVALID, at, "ambiguous reference to %s in USING()", name);
     if (r->p->status != SDB_OK) return true;
     if (written) {

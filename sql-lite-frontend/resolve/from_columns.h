@@ -14,6 +14,11 @@
  * SQLite refuses some names in a group that can mean only one column. A statement in its dialect
  * does too, but stored text keeps working: see group_has_sqlite_limits(). A materialized view has
  * the standard dialect's order and names, by which its rows are stored.
+ *
+ * The rows of a materialized view can be read only if its query resolves. If a stored one does not,
+ * it is resolved with `has_old_names`, by the rules of release 0.6.0: a group with an alias is a
+ * plain subquery, a subquery calls a rowid "rowid", and of several rowids, hidden columns or left
+ * columns of USING, the first is meant.
  */
 #ifndef SDB_SQL_FROM_COLUMNS_H
 #define SDB_SQL_FROM_COLUMNS_H
@@ -67,12 +72,6 @@ void sdb__lookup_append(struct parse *p, struct column_lookup *lookup, const str
                         unsigned column);
 /* Fails the resolver because the name `x` is ambiguous. */
 void sdb__column_fail_ambiguous(struct parse *p, const struct expr *x);
-/*
- * An ambiguous rowid, hidden column or USING was once the leftmost one, and a materialized view may
- * hold rows that were computed so. Returns true within such a view, after noting that it must not
- * be computed again.
- */
-bool sdb__column_defer_ambiguity(struct resolver *r);
 /* Turns `x` into the value of the match. With `asks`, the authorizer decides on each column. */
 void sdb__column_read(struct resolver *r, struct expr *x, const struct select *core,
                       const struct column_lookup *lookup, bool asks);

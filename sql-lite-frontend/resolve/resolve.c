@@ -46,8 +46,7 @@ static APART bool resolve_column(struct resolver *r, struct expr *x, struct sele
 
     if (is_hidden) sdb__column_lookup(r, x, core, true, &lookup);
     if (!lookup.count) return false;
-    if (lookup.count > 1 && !(is_hidden && sdb__column_defer_ambiguity(r)))
-        sdb__column_fail_ambiguous(r->p, x);
+    if (lookup.count > 1 && !(is_hidden && r->has_old_names)) sdb__column_fail_ambiguous(r->p, x);
     sdb__watch_column(r, lookup.first.source, (int)lookup.first.column, x->at);
     sdb__watch_qualifier(r, lookup.first.source, x);
     sdb__column_read(r, x, core, &lookup, true);
@@ -338,6 +337,7 @@ static void resolve_from(struct resolver *r, struct select *core)
     struct source *unjoined = core->from.first;
 
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next) {
+        if (r->has_old_names && s->alias && source_is_group(s)) s->select->grouped = false;
         sdb__resolve_source(r, s, core);
         sdb__use_check_source(r, s);
         if (s->column_aliases) sdb__resolve_column_aliases(r, s);

@@ -80,7 +80,7 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
                              .guard = MUTANT(view_read_unasked) ? NULL : r->guard,
                              .within = view->name, .watch = r->watch ? &within : NULL,
                              .is_materialized = r->is_materialized,
-                             .is_maintained = r->is_maintained};
+                             .is_maintained = r->is_maintained, .has_old_names = r->has_old_names};
     const struct item *name = view->names.first;
     size_t size;
 
@@ -97,8 +97,6 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
     }
     r->next_source = inner.next_source;
     r->view_count = inner.view_count;
-    if (own.view_refusal && r->is_materialized && !view->materialization)
-        r->p->view_refusal = own.view_refusal;
     if (within.has_missed) sdb__watch_miss(r);
     if (within.is_unsure) r->watch->is_unsure = true;
     if (own.status != SDB_OK) {

@@ -170,7 +170,8 @@ struct written_name *sdb__written_names(struct resolver *r, const struct select 
     struct written_name *names = NULL;
     unsigned count = 0;
 
-    if (!core->is_standard && r->at.queries <= r->view_queries + 1) return NULL;
+    if (!core->is_standard && (r->at.queries <= r->view_queries + 1 || r->has_old_names))
+        return NULL;
     for (const struct item *i = core->result.first; i; i = i->next) {
         const struct expr *x = i->expr;
 

@@ -572,7 +572,6 @@ void sdb__standard_assignment(struct parse *p, struct expr **at, const struct co
     const struct strict type = column->strict;
 
     if (type.type == STRICT_TEXT) sdb__type_param_as_text(p, *at);
-    if (p->is_standard) sdb__written_time_cast(p, at, type);
     if (!column->is_spatial && !column_is_vector(column, &(struct embedding){0}))
         convert_escapes(p, at, type, true);
     if (strict_is_nested((*at)->strict) && type.type == STRICT_JSON) sdb__expr_coerce(p, at, type);

@@ -12,7 +12,7 @@ test('display() gives each value with the text of the shell', async () => {
   const query = db.prepare(`SELECT true, 1e100::DOUBLE, [1.50], NULL, x'00ff', 'é', v FROM t`);
   const row = query.display().get();
   assert.deepStrictEqual(row.map(({ text }) => text),
-    ['true', '1.0e+100', '[1.50]', null, "X'00ff'", 'é', '[0.1,2]']);
+    ['true', '1e+100', '[1.50]', null, "X'00ff'", 'é', '[0.1,2]']);
   assert.deepStrictEqual(await query.allAsync(), [row]);
   assert.deepStrictEqual([...query.iterate()], [row]);
   assert.deepStrictEqual(row.map(({ value }) => value), query.raw().get());

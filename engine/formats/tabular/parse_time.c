@@ -344,7 +344,7 @@ bool sdb__clock_parse(const char *text, size_t size, struct moment *out)
 
     *out = (struct moment){.hour = 24, .is_clock = true};
     if (size == strlen(end_of_day) && memcmp(text, end_of_day, size) == 0) return true;
-    return take_time(&c, out) && out->traits & MOMENT_LOCAL;
+    return take_time(&c, out) && c.at == c.end;
 }
 
 size_t sdb__clock_write(const struct moment *m, char to[MOMENT_TEXT_MAX])
