@@ -4,7 +4,8 @@
  * counters, in a source that declares no tags.
  *
  * The call gets the source's other columns. One that varies within a group may be a tag, unless its
- * values are numbers that look like ids or measurements: no two are equal, or one has a fraction.
+ * values are numbers of which one has a fraction. Distinct integers prove nothing: they may be a
+ * second counter, or several hosts with one sample each.
  */
 #ifndef SDB_SQL_MODELS_SERIES_SERIES_COUNTER_WATCH_H
 #define SDB_SQL_MODELS_SERIES_SERIES_COUNTER_WATCH_H

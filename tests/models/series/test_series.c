@@ -476,22 +476,24 @@ START_TEST(counters_of_other_tables_are_not_mixed)
         "SELECT rate(n, at) OVER () FROM p",
         "SELECT rate(n, at) FROM (SELECT n, at FROM p LIMIT 9)",
         "WITH w AS MATERIALIZED (SELECT n, at FROM p) SELECT rate(n, at) FROM w",
-        ("SELECT rate(n, at) FROM (SELECT n, at FROM p WHERE id < 3 "
-         "UNION ALL SELECT n, at FROM p WHERE id >= 3)"),
+        ("SELECT rate(n, at) FROM (SELECT n, at FROM p WHERE rowid < 3 "
+         "UNION ALL SELECT n, at FROM p WHERE rowid >= 3)"),
+        "SELECT increase(n, at) FROM p WHERE rowid < 3",
+        "SELECT increase(n, at) FROM p GROUP BY rowid < 3",
         "SELECT increase(n, at) FROM p GROUP BY ROLLUP(host)"};
     const char *const *tag = tags[_i / 2];
 
     ck_assert_str_eq(
-        query(sql, "CREATE TABLE p(id INT, at TEXT, site TEXT, host %s, n INT, load REAL) %s;"
-              "INSERT INTO p VALUES (1, '2024-01-01 00:01', 'x', %s, 1000, 0.5), "
-              "(2, '2024-01-01 00:02', 'x', %s, 5, 1), (3, '2024-01-01 00:03', 'x', %s, 1010, 1), "
-              "(4, '2024-01-01 00:04', 'x', %s, 6, 2)", tag[0], _i % 2 ? "ENGINE = COLUMN" : "",
+        query(sql, "CREATE TABLE p(at TEXT, site TEXT, host %s, n INT, load REAL) %s;"
+              "INSERT INTO p VALUES ('2024-01-01 00:01', 'x', %s, 1000, 0.5), "
+              "('2024-01-01 00:02', 'x', %s, 5, 1), ('2024-01-01 00:03', 'x', %s, 1010, 1), "
+              "('2024-01-01 00:04', 'x', %s, 6, 2.5)", tag[0], _i % 2 ? "ENGINE = COLUMN" : "",
               tag[1], tag[2], tag[1], tag[2]), "");
     for (size_t i = 0; i < sizeof mixed / sizeof *mixed; i++)
         FAILS(mixed[i], "column host varies within a group");
     ROWS_ARE("SELECT increase(n, at) FROM p GROUP BY host ORDER BY 1", "1.0;10.0");
-    ROWS_ARE("SELECT increase(n, at) FROM (SELECT n, at FROM p WHERE id = 1 "
-             "UNION ALL SELECT n, at FROM p WHERE id = 3)", "10.0");
+    ROWS_ARE("SELECT increase(n, at) FROM (SELECT n, at FROM p WHERE rowid = 1 "
+             "UNION ALL SELECT n, at FROM p WHERE rowid = 3)", "10.0");
     ROWS_ARE("SELECT increase(n, at) FROM (SELECT DISTINCT at, n FROM p)", "1016.0");
 }
 END_TEST
@@ -500,8 +502,10 @@ START_TEST(keys_times_and_measurements_are_no_tags)
 {
     RUN(CPU "; CREATE TABLE p(key TEXT PRIMARY KEY, at TEXT, seen DATETIME, n INT, errors INT);"
             "INSERT INTO p SELECT 'k' || value, datetime(value, 'unixepoch'), "
-            "datetime(value / 9, 'unixepoch'), value * 2, value FROM generate_series(1, 100)");
+            "datetime(value / 9, 'unixepoch'), value * 2, 0 FROM generate_series(1, 100)");
     ROWS_ARE("SELECT increase(n, at) FROM p", "198.0");
+    RUN("UPDATE p SET errors = n / 2");
+    FAILS("SELECT increase(n, at) FROM p", "column errors varies");
     RUN("UPDATE p SET errors = 3 WHERE errors = 100");
     FAILS("SELECT increase(n, at) FROM p", "column errors varies");
     ROWS_ARE("SELECT increase(n, at), increase(errors, at) FROM p", "198.0|101.0");
