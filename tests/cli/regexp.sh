@@ -46,6 +46,16 @@ run "$sdb" :memory: ".read patterns.sql"
 is "$status:$(echo "$out" | xargs)" "0:1|1|1|1|1|1|0 1|1|1|0|0|1|1|1|1|NULL" \
     "patterns have PCRE2's syntax, in UTF-8 whatever the locale"
 
+cat >stored.sql <<'END'
+CREATE TABLE t(s, is_code AS (s REGEXP '^\d+$'));
+CREATE UNIQUE INDEX codes ON t(s) WHERE s REGEXP '^\d+$';
+INSERT OR IGNORE INTO t VALUES ('12'), ('12'), ('a'), ('a');
+SELECT count(*), sum(is_code) FROM t;
+PRAGMA integrity_check;
+END
+run "$sdb" :memory: ".read stored.sql"
+is "$status:$(echo "$out" | xargs)" "0:3|1 ok" "an index and a generated column can use REGEXP"
+
 # The expected values are those of the sqlite3 shell.
 cat >escapes.sql <<'END'
 SELECT 'a1' REGEXP 'a\d', 'ad' REGEXP 'a\d', 'é12' REGEXP '^\D\d{2}$', '1' REGEXP '\D',

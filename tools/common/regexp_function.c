@@ -19,7 +19,8 @@ static sdb_status call_regexp(sdb_call *call)
 sdb_status regexp_define(void *context, sdb_sql *sql)
 {
     const sdb_function regexp = {.size = sizeof regexp, .name = "regexp", .args = 2,
-                                 .flags = SDB_FUNCTION_INNOCUOUS, .each = call_regexp};
+                                 .flags = SDB_FUNCTION_PURE | SDB_FUNCTION_INNOCUOUS,
+                                 .each = call_regexp};
 
     (void)context;
     return sdb_sql_define(sql, &regexp);
