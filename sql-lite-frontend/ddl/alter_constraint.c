@@ -383,7 +383,10 @@ static void add_shortest_text(struct sql_text *t, const struct column *column, b
             else sdb__text_add_bytes(t, at, 1);
 }
 
-/* The old value or that of USING, cast to the new type if sdb has one of that name. */
+/*
+ * The old value or that of USING, cast to the new type if sdb has one of that name. It is in the
+ * dialect of the ALTER, unless it needs SQLite's typeof() to get the storage class.
+ */
 static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *column,
                                    struct scanner using, struct strict type, struct conversion *out)
 {
@@ -393,16 +396,19 @@ static sdb_status write_conversion(struct sdb_stmt *stmt, const struct column *c
 
     if (!name) return SDB_NOMEM;
     sdb__text_add(&t, "(");
-    if (has_using) sdb__text_add_bytes(&t, using.at, (size_t)(using.end - using.at));
-    else if (strict_is_undecided(column->strict) &&
-             (type.type == STRICT_TEXT || type.type == STRICT_DECIMAL))
+    if (has_using) {
+        sdb__text_add_bytes(&t, using.at, (size_t)(using.end - using.at));
+    } else if (strict_is_undecided(column->strict) &&
+               (type.type == STRICT_TEXT || type.type == STRICT_DECIMAL)) {
         add_shortest_text(&t, column, type.type == STRICT_DECIMAL);
-    else if (type.type == STRICT_TEXT &&
-             (column_is_vector(column, &(struct embedding){0}) || column_checks_vectors(column)))
+        out->is_standard = false;
+    } else if (type.type == STRICT_TEXT && (column_is_vector(column, &(struct embedding){0}) ||
+                                            column_checks_vectors(column))) {
         add_vector_text(&t, column);
-    else if (type.type == STRICT_TEXT && stmt->parse.is_standard)
-        add_shortest_text(&t, column, false); /* the rows are copied in SQLite's dialect */
-    else sdb__text_name(&t, column->name);
+        out->is_standard = false;
+    } else {
+        sdb__text_name(&t, column->name);
+    }
     sdb__text_add(&t, ")");
     if (type.type != STRICT_NONE && type.type != STRICT_ANY && !strict_is_undecided_decimal(type)) {
         sdb__text_add(&t, "::");
@@ -423,7 +429,8 @@ static struct token find_type_note(const struct parse *p, const char *type)
 
 static sdb_status alter_type(struct sdb_stmt *stmt, const struct table *table, const char *name)
 {
-    struct conversion conversion = {sdb__table_column(table, name), NULL, NULL};
+    struct conversion conversion = {.column = sdb__table_column(table, name),
+                                    .is_standard = stmt->parse.statement->definition->is_standard};
     const struct scanner added = scan_added(stmt);
     const struct scanner using = {sdb__column_type_end(added.at, added.end), added.end,
                                   added.is_standard};

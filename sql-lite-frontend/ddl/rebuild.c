@@ -38,17 +38,11 @@ static struct sql_text new_text(const struct sdb_stmt *stmt, const char *start)
     return t;
 }
 
-/*
- * Begins a statement that has the conversion. That of USING is in the dialect of the ALTER, and so
- * is a cast to a time without a zone, because the dialects treat an offset differently.
- */
+/* Begins a statement that has the conversion, in the dialect of that. */
 static struct sql_text converting_text(const struct rebuild *r, const char *start)
 {
-    const struct definition *alter = r->stmt->parse.statement->definition;
-    const char *type = r->conversion ? r->conversion->exact_type : NULL;
-    const bool has_dialect =
-        alter->conversion || (type && sdb__words_contain("date time timestamp", type));
-    struct sql_text t = new_text(r->stmt, dialect_comment(has_dialect && alter->is_standard));
+    const bool is_standard = r->conversion && r->conversion->is_standard;
+    struct sql_text t = new_text(r->stmt, dialect_comment(is_standard));
 
     sdb__text_add(&t, start);
     return t;

@@ -10,6 +10,7 @@ struct conversion {
     int column;
     const char *text;
     const char *exact_type; /* as which the column must keep those values; may be NULL */
+    bool is_standard;       /* the dialect of `text` */
 };
 
 /*

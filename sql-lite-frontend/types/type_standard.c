@@ -295,7 +295,24 @@ static void keep_digits_in_json(struct parse *p, struct expr **at)
 {
     static const struct function f = {.name = "REAL_AS_JSON", 1, 1, PURE, real_as_json};
 
-    *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
+    if (certain_type(*at) == STRICT_REAL)
+        *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
+}
+
+/* For the functions that read a number as text. The pattern of LIKE and GLOB comes first. */
+static void keep_digits_in_text_argument(struct parse *p, struct expr *x)
+{
+    const char *name = x->function->name;
+    const bool has_pattern = sdb__words_contain("like ilike glob", name);
+    struct item *text = has_pattern ? x->list.first->next : x->list.first;
+
+    if (!text || certain_type(text->expr) != STRICT_REAL || x->function->is_user_defined) return;
+    if (has_pattern ||
+        sdb__words_contain("contains ends_with instr json json_pretty jsonb left length lower lpad "
+                           "ltrim md5 regexp_extract regexp_full_match regexp_like regexp_matches "
+                           "regexp_replace replace reverse right rpad rtrim split_part starts_with "
+                           "strpos substr substring trim upper", name))
+        keep_digits_in_text(p, &text->expr);
 }
 
 /* ---- before the other rules --------------------------------------------------------------- */
@@ -370,6 +387,7 @@ static void convert_arguments(const struct typing *t, struct expr *x)
     struct expr *first = x->list.first->expr;
 
     check_integer_arguments(t, x);
+    keep_digits_in_text_argument(t->p, x);
     if (sdb__expr_calls(x, " abs ceil ceiling floor trunc sum ") ||
         (x->function->bind && sdb__words_contain("round typeof", x->function->name)))
         sdb__standard_literals(t->p, &x->list);
@@ -386,7 +404,7 @@ static void convert_arguments(const struct typing *t, struct expr *x)
     for (struct item *i = x->list.first; i && sdb__expr_builds_json(x); i = i->next)
         if (i->expr->strict.type == STRICT_BOOLEAN || i->expr->strict.type == STRICT_DECIMAL)
             sdb__expr_coerce(t->p, &i->expr, strict_of(STRICT_JSON));
-        else if (certain_type(i->expr) == STRICT_REAL)
+        else
             keep_digits_in_json(t->p, &i->expr);
     for (const struct item *i = x->list.first; i; i = i->next)
         if (i->expr->kind == EXPR_COLLATE && !i->expr->was_column &&
@@ -502,6 +520,7 @@ void sdb__standard_operands(const struct typing *t, struct expr *x)
         if (!x->name || !sdb__strict_find_alias(x->name, &to)) return;
         sdb__type_vector_as_text(p, x);
         if (to.type == STRICT_TEXT) keep_digits_in_text(p, &x->left);
+        if (to.type == STRICT_JSON) keep_digits_in_json(p, &x->left);
         convert_escapes(p, &x->left, to, x->op != OP_TRY_CAST);
     } else if (x->op == OP_CONCAT) {
         keep_digits_in_text(p, &x->left);
@@ -576,6 +595,10 @@ void sdb__standard_assignment(struct parse *p, struct expr **at, const struct co
     if (!column->is_spatial && !column_is_vector(column, &(struct embedding){0}))
         convert_escapes(p, at, type, true);
     if (strict_is_nested((*at)->strict) && type.type == STRICT_JSON) sdb__expr_coerce(p, at, type);
+    if (type.type == STRICT_JSON) {
+        sdb__type_param_as_text(p, *at);
+        keep_digits_in_json(p, at);
+    }
     if (!strict_is_integer(type) && type.type != STRICT_TEXT && type.type != STRICT_DECIMAL) return;
     if (strict_is_nested((*at)->strict)) sdb__expr_coerce(p, at, type);
     if (sdb__expr_is_decimal_literal(*at)) make_literal_exact(p, *at = sdb__expr_copy(p, *at));

@@ -395,8 +395,25 @@ START_TEST(a_real_has_its_shortest_text_in_the_standard_dialect)
           "|[" SHORT_THIRD "]");
     GIVES("SELECT string_agg(x, ''), printf('%.1f %s', max(x), max(x)) FROM t",
           SHORT_THIRD "|0.3 " SHORT_THIRD);
+    GIVES("SELECT x::JSON, json(x), upper(x), length(x), x LIKE '%3', right(x, 2) FROM t",
+          SHORT_THIRD "|" SHORT_THIRD "|" SHORT_THIRD "|18|1|33");
+    GIVES("CREATE TABLE j(a JSON, b DOUBLE, c INT); INSERT INTO j SELECT x, x, 1 FROM t;"
+          "ALTER TABLE j ALTER b TYPE JSON; ALTER TABLE j ALTER c TYPE TEXT USING c / 3;"
+          "SELECT * FROM j", SHORT_THIRD "|" SHORT_THIRD "|" SHORT_THIRD);
     GIVES("ALTER TABLE t ALTER x TYPE TEXT; SELECT x FROM t", SHORT_THIRD);
     GIVES("SELECT x, x::TEXT, x || '' FROM u", SHORT_THIRD "|" SHORT_THIRD "|" SHORT_THIRD);
+}
+END_TEST
+
+START_TEST(a_new_type_converts_like_the_cast_of_its_dialect)
+{
+    DO("PRAGMA dialect = standard; CREATE TABLE t(b BLOB, s TEXT, x DOUBLE);"
+       "INSERT INTO t VALUES (x'6100', '\\x41', 1 / 3)");
+    GIVES("SELECT b::TEXT, hex(s::BLOB) FROM t", "a\\x00|41");
+    GIVES("ALTER TABLE t ALTER b TYPE TEXT; ALTER TABLE t ALTER s TYPE BLOB;"
+          "SELECT b, hex(s) FROM t", "a\\x00|41");
+    DO("/* sdb:sqlite */ ALTER TABLE t ALTER x TYPE TEXT");
+    GIVES("SELECT x FROM t", THIRD);
 }
 END_TEST
 
@@ -480,6 +497,7 @@ int main(void)
     tcase_add_test(cases, reindex_expressions_repairs_an_expression_index);
     tcase_add_test(cases, a_real_has_the_text_of_sqlite_in_its_dialect);
     tcase_add_test(cases, a_real_has_its_shortest_text_in_the_standard_dialect);
+    tcase_add_test(cases, a_new_type_converts_like_the_cast_of_its_dialect);
     tcase_add_test(cases, a_real_beside_a_decimal_means_its_shortest_text);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
