@@ -3,7 +3,7 @@
  * web_encodings.c: maps labels to encodings, and converts text.
  *
  * On the web, many labels stand for a superset of the encoding that iconv knows by that name: big5
- * includes HKSCS, and iso-8859-1 is Windows-1252. Three encodings need two of iconv's tables.
+ * includes HKSCS, and iso-8859-1 is Windows-1252.
  */
 #include "services/web/search/web_encodings.h"
 
@@ -90,64 +90,41 @@ static size_t convert_character(iconv_t converter, const void *bytes, size_t siz
     return (size_t)(to - out);
 }
 
-/* The table with the vendors' extensions that browsers also decode. */
-static const char *second_table(const char *encoding)
+/* The bytes to skip at an invalid sequence. Skipping half a pair would garble what follows. */
+static size_t invalid_size(struct text_decoder *decoder, const uint8_t *from, const uint8_t *end)
 {
-    if (!strcmp(encoding, "BIG5-HKSCS")) return "CP950";
-    if (!strcmp(encoding, "GB18030")) return "GBK";
-    return strcmp(encoding, "EUC-JP") ? NULL : "CP932";
-}
-
-/* Decodes a character that the first table lacks. Returns the number of its bytes, or 0. */
-static size_t decode_extension(struct text_decoder *second, const char *encoding, sdb_slice rest,
-                               struct text_writer *out)
-{
-    const uint8_t *at = rest.data;
-    const size_t size = *at == 0x80 ? 1 : 2;
-    uint8_t pair[2] = {at[0], rest.size > 1 ? at[1] : 0};
+    const char *name = decoder_name(decoder);
+    const uint8_t *lead = from;
     uint8_t text[16], *to = text;
-    const uint8_t *from = pair;
 
-    if (size > rest.size) return 0;
-    if (!strcmp(encoding, "EUC-JP")) { /* Shift_JIS arranges the same table in rows of 188 */
-        const int pointer = (at[0] - 0xa1) * 94 + pair[1] - 0xa1;
-
-        if (at[0] < 0xa1 || pair[1] < 0xa1 || at[0] == 0xff || pair[1] == 0xff) return 0;
-        pair[0] = (uint8_t)(pointer / 188 + (pointer / 188 < 0x1f ? 0x81 : 0xc1));
-        pair[1] = (uint8_t)(pointer % 188 + (pointer % 188 < 0x3f ? 0x40 : 0x41));
-    }
-    if (sdb__decoder_run(second, &from, pair + size, true, &to, text + sizeof text) != DECODE_DONE)
-        return 0;
-    sdb__write_bytes(out, text, (size_t)(to - text));
-    return size;
+    if (!ascii_ncasecmp(name, "utf-32", 6)) return 4;
+    if (!ascii_ncasecmp(name, "utf-16", 6)) return 2;
+    if (!decoder->name || end - from < 2 || from[1] < 0x80) return 1;
+    /* The first byte of a pair is incomplete on its own, and not invalid. */
+    return sdb__decoder_run(decoder, &lead, from + 1, false, &to, text + sizeof text) == DECODE_DONE
+               ? 2 : 1;
 }
 
 sdb_status sdb__encoding_decode(sdb_slice bytes, const char *encoding, struct text_writer *out)
 {
-    const size_t unit = !ascii_ncasecmp(encoding, "utf-32", 6)   ? 4
-                        : !ascii_ncasecmp(encoding, "utf-16", 6) ? 2 : 1;
     const uint8_t *from = bytes.data, *const end = from + bytes.size;
-    struct text_decoder first = {0}, second = {0};
-    sdb_status status = sdb__decoder_open(&first, encoding);
+    struct text_decoder decoder = {0};
 
-    if (status == SDB_OK) status = sdb__decoder_open(&second, second_table(encoding));
-    for (enum decode_result result = DECODE_FULL; status == SDB_OK && result != DECODE_DONE;) {
+    TRY(sdb__decoder_open(&decoder, encoding));
+    for (enum decode_result result = DECODE_FULL; result != DECODE_DONE;) {
         uint8_t chunk[16384], *to = chunk;
-        size_t taken = 0;
 
-        result = sdb__decoder_run(&first, &from, end, true, &to, chunk + sizeof chunk);
+        result = sdb__decoder_run(&decoder, &from, end, true, &to, chunk + sizeof chunk);
         sdb__write_bytes(out, chunk, (size_t)(to - chunk));
         if (result != DECODE_INVALID) continue;
-        if (second.name && from < end)
-            taken = decode_extension(&second, encoding, (sdb_slice){from, (size_t)(end - from)},
-                                     out);
-        if (!taken) write_text(out, "\xef\xbf\xbd");
-        if ((size_t)(end - from) < unit) break;
-        from += taken ? taken : unit;
+        const size_t skipped = invalid_size(&decoder, from, end);
+
+        write_text(out, "\xef\xbf\xbd");
+        if ((size_t)(end - from) < skipped) break;
+        from += skipped;
     }
-    sdb__decoder_close(&second);
-    sdb__decoder_close(&first);
-    return status;
+    sdb__decoder_close(&decoder);
+    return SDB_OK;
 }
 
 /* A character that the encoding lacks becomes a numeric character reference, as in a form. */

@@ -89,10 +89,12 @@ START_TEST(charsets_are_honoured)
     expect_body(BYTES("a"), PAGE_TEXT, "text/plain; charset=unheard-of", "a");
     expect_body(BYTES("\xef\xbb\xbf\xc3\xa9"), PAGE_TEXT, "text/plain; charset=koi8-r", "é");
     expect_body(BYTES("\x9c"), PAGE_TEXT, "text/plain; charset=ISO_8859-1:1987", "œ");
-    expect_body(BYTES("\x9d\xef\xa3\xe1"), PAGE_TEXT, "text/plain; charset=big5", "嘅€");
-    expect_body(BYTES("\xfc\xe2\xb6\xb6\xad\xa1"), PAGE_TEXT, "text/plain; charset=euc-jp",
-                "髙橋①");
-    expect_body(BYTES("\x80\xb1\xb1"), PAGE_TEXT, "text/plain; charset=x-gbk", "€北");
+    expect_body(BYTES("\x9d\xef"), PAGE_TEXT, "text/plain; charset=big5", "嘅");
+    /* A character that iconv lacks does not affect those after it. */
+    expect_body(BYTES("\xfc\xe2\xb6\xb6\xad\xa1\xb6\xb6\xb6" "a"), PAGE_TEXT,
+                "text/plain; charset=euc-jp", "\ufffd橋\ufffd橋\ufffda");
+    expect_body(BYTES("\x80\xb1\xb1"), PAGE_TEXT, "text/plain; charset=x-gbk", "\ufffd北");
+    expect_body(BYTES("\x81\xe9"), PAGE_TEXT, "text/plain; charset=cp1252", "\ufffdé");
     expect_body(BYTES("\x82"), PAGE_TEXT, "text/plain; charset=cp437", "é");
 }
 END_TEST
