@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/text/json.h"
@@ -359,6 +360,19 @@ static size_t write_by_libc(char *text, size_t room, const struct conversion *c,
     return digits > DIGITS_MOST ? write_rounded(text, size, room, c, precision, r) : size;
 }
 
+/* For the flag ! with exactly 17 digits, SQLite prefers a shorter number that reads back. */
+static size_t write_as_sqlite(char text[REAL_TEXT_MAX], char letter, double r)
+{
+    struct real_notation notation = NOTATION_SQLITE;
+
+    if (ascii_to_lower(letter) == 'e') notation.plain_max = -5; /* below plain_min */
+    const size_t size = sdb__real_write(text, sdb__real_as_sqlite(r), notation);
+    char *exponent = strchr(text, 'e');
+
+    if (exponent && ascii_is_upper(letter)) *exponent = 'E';
+    return size;
+}
+
 static sdb_status put_real(struct output *o, struct conversion *c, double r)
 {
     char text[ENDLESS_POWER + 20 + PRECISION_MOST];
@@ -386,8 +400,9 @@ static sdb_status put_real(struct output *o, struct conversion *c, double r)
         (void)find_digits(text + sign, &digits);
         size = digits < DIGITS_MOST ? shorten(text + sign, size) : 0;
     }
-    if (c->characters && c->letter == 'g' && precision == REAL_DIGITS_MAX && !c->alternate)
-        size = sdb__numeral_write(text + sign, fabs(r));
+    if (c->characters && !c->alternate && c->letter != 'f' &&
+        precision + !strchr("gG", c->letter) == REAL_DIGITS_MAX)
+        size = write_as_sqlite(text + sign, c->letter, fabs(r));
     size = size ? sign + size : write_by_libc(text, sizeof text, c, precision, r);
     if (c->commas && !memchr(text, 'e', size) && !memchr(text, 'E', size))
         size = part_thousands(text, size);

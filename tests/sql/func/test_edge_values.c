@@ -27,6 +27,8 @@ START_TEST(exact_ties_round_away_from_zero)
           "0.3|-8.13|0.38|0.063");
     GIVES("SELECT round(0.15, 1), round(1.005, 2), round(0.25, 2)", "0.1|1.0|0.25");
     GIVES("SELECT printf('%.2g %.1g %.1f', 0.125, 25, 0.25)", "0.13 3e+01 0.3");
+    GIVES("SELECT format('%!.17G %!.16e %!.16E %!.16e', 1e-7, 0.1, -49.47, 0.0)",
+          "1.0E-07 1.0e-01 -4.947E+01 0.0e+00");
 }
 END_TEST
 
