@@ -31,7 +31,10 @@ static void append_key_value(struct row_name *name, const struct value *v)
     if (v->type == VALUE_INT) {
         append_to_name(name, "%lld", (long long)v->i);
     } else if (v->type == VALUE_REAL) {
-        append_to_name(name, "%.17g", v->r);
+        char text[NUMERAL_MOST];
+
+        (void)sdb__numeral_write(text, v->r);
+        append_to_name(name, "%s", text);
     } else if (v->type == VALUE_TEXT) {
         append_to_name(name, "'%.*s'", shown, shown ? (const char *)v->data : "");
     } else if (v->type == VALUE_BLOB) {

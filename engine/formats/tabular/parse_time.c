@@ -10,7 +10,6 @@
 #include "engine/formats/tabular/cell_parse.h"
 
 #include <string.h>
-#include <time.h>
 
 #include "engine/base/ascii.h"
 #include "engine/text/calendar.h"
@@ -315,14 +314,12 @@ size_t sdb__moment_write(const struct moment *m, unsigned order, bool has_time,
     int minutes = m->hour * 60 + m->minute - m->offset_minutes;
 
     if (minutes < 0 || minutes >= DAY_MINUTES) {
-        const time_t seconds = (time_t)((days_of(d.year, d.month, d.day) * DAY_MINUTES + minutes) *
-                                        60);
-        struct tm t;
+        const int days = minutes < 0 ? -1 : minutes / DAY_MINUTES; /* an offset is below a day */
+        const struct calendar_date utc = calendar_date_of(days_of(d.year, d.month, d.day) + days);
 
-        if (!gmtime_r(&seconds, &t) || t.tm_year < -1900 || t.tm_year > 9999 - 1900) return 0;
-        d = (struct date){(unsigned)(t.tm_year + 1900), (unsigned)t.tm_mon + 1,
-                          (unsigned)t.tm_mday};
-        minutes = t.tm_hour * 60 + t.tm_min;
+        if (utc.year < 0 || utc.year > 9999) return 0;
+        d = (struct date){(unsigned)utc.year, (unsigned)utc.month, (unsigned)utc.day};
+        minutes -= days * DAY_MINUTES;
     }
     put_two_digits(to, d.year / 100, 0);
     put_two_digits(to + 2, d.year % 100, '-');

@@ -161,7 +161,6 @@ static sdb_status f_standard_hex(SCALAR_PARAMS)
     return SDB_OK;
 }
 
-/* SQLite's printf() would stop at a conversion that it does not know. */
 /* Replaces a real by its text in the standard dialect. */
 static sdb_status point_to_text(struct arena *arena, const struct value **arg)
 {
@@ -175,6 +174,7 @@ static sdb_status point_to_text(struct arena *arena, const struct value **arg)
     return SDB_OK;
 }
 
+/* SQLite's printf() would stop at a conversion that it does not know. */
 static sdb_status f_standard_printf(SCALAR_PARAMS)
 {
     const struct value **given = sdb__arena_alloc(call->arena, count * sizeof *given);
