@@ -352,6 +352,8 @@ struct method {
     sdb_status (*drop_column)(struct instance *instance, unsigned column);
     /* PRAGMA integrity_check and sdb check. `rows` is NULL for a table. SDB_CORRUPT says why. */
     sdb_status (*check)(struct instance *instance, struct run *run, struct method_rows *rows);
+    /* Updates what an earlier release stored (made_has_old_terms in outdated.h). May be NULL. */
+    sdb_status (*migrate)(struct instance *instance, struct run *run);
 
     /*
      * For a method that buffers writes. These are called only while instance->txn is set.

@@ -5,7 +5,8 @@
  * It has four stages: primary keys, generated columns, indexes and views. Each entry of a stage is
  * one atomic step, which compares the stored data, rewrites it if it differs, and marks the entry
  * as current. To load the schema less often, one step first marks all columns or indexes that are
- * equal. A step that changes rows also marks the indexes that depend on them as invalid.
+ * equal. A step that changes rows also marks the indexes that depend on them as invalid. FTS
+ * tables belong to the second stage.
  *
  * Invariants: I1 the file is sound between any two steps, and an entry whose step fails stays
  *   outdated. I2 no row is deleted, and no constraint or trigger runs. A key that now collides
@@ -31,6 +32,7 @@
 #include "sql-lite-frontend/legacy/api/migrate_keys.h"
 #include "sql-lite-frontend/legacy/ddl/compare_stored.h"
 #include "sql-lite-frontend/legacy/schema/outdated.h"
+#include "sql-lite-frontend/method/instance.h"
 
 enum stage { STAGE_KEYS, STAGE_COLUMNS, STAGE_INDEXES, STAGE_VIEWS, STAGE_END };
 enum { LOCK_WAIT_MS = 5000 };
@@ -148,6 +150,31 @@ static sdb_status migrate_index(const struct migration *m, sdb_stmt *host, const
     return sdb__ddl_reindex(m->sql, index);
 }
 
+static sdb_status migrate_terms(sdb_stmt *host, const struct table *table, const struct made *made)
+{
+    struct method_ref ref = {.table = table, .index = made->index};
+    const struct method *method = sdb__method_of(host->sql, ref_spec(&ref), ref.index != NULL);
+    sdb_txn *txn = table_txn(&host->run, table);
+    struct opened *opened;
+
+    /* This fails while an earlier release has the file open, which spares the scan. */
+    TRY(sdb__txn_need_feature(txn, sdb__schema_semantics_features(SQL_SEMANTICS_VERSION)));
+    if (method && (!method->migrate || sdb__method_predates(method, table)))
+        return store_as_current(host, *made, false);
+    sdb_status status = sdb__instance_get(host->sql, &ref, false, &opened);
+
+    if (status == SDB_OK) {
+        struct instance *instance = &opened->instance;
+
+        status = sdb__instance_begin_write(opened, txn);
+        if (status == SDB_OK) status = instance->method->migrate(instance, &host->run);
+        sdb__instance_put(opened);
+    }
+    if (status != SDB_OK)
+        return sdb__status_add(status, "cannot update the terms of \"%s\"", made->entry.name);
+    return store_as_current(host, *made, false);
+}
+
 static sdb_status migrate_view(sdb_stmt *host, struct made made)
 {
     TRY(sdb__matview_refill(host, made.table));
@@ -165,6 +192,7 @@ static sdb_status migrate_entry(sdb_stmt *host, const struct table *table, const
     const struct made *made = sdb__lookup_entry(host->run.schema, table, index);
 
     if (made->entry.id != m->id || !needs_step(m, host->run.schema, made)) return SDB_OK;
+    if (made_has_old_terms(made)) return migrate_terms(host, table, made);
     switch (m->stage) {
     case STAGE_KEYS: return migrate_keys(m, host, *made);
     case STAGE_COLUMNS: return migrate_columns(host, made);
@@ -185,7 +213,7 @@ static sdb_status collect_if_equal(const struct migration *m, sdb_stmt *host,
     struct sdb_sql *sql = m->sql;
 
     if (made->state == DROPPED || !made_is_outdated(made) || made->is_flagged ||
-        !needs_step(m, host->run.schema, made))
+        !needs_step(m, host->run.schema, made) || made_has_old_terms(made))
         return SDB_OK;
     const struct table *table = table_of_entry(made);
     const struct table *outer = sdb__hidden_work_begin(sql, table, !sdb__use_may_read(sql, table));

@@ -94,13 +94,28 @@ static sdb_status set_table_state(struct arena *arena, struct made *made)
 {
     struct table *table = made->table;
 
-    made->has_old_results &= table->is_view ? table->materialization == MATERIALIZED_CURRENT
-                                            : has_generated_column(table);
+    if (table->is_view)
+        made->has_old_results &= table->materialization == MATERIALIZED_CURRENT;
+    else if (made->has_old_results && !has_generated_column(table))
+        made->has_old_results = sdb__semantics_is_full_text(&made->entry);
     made->is_time_unchecked &= sdb__key_has_time(table, NULL);
-    table->is_stale = made->has_old_results;
+    table->is_stale = made->has_old_results && !made_has_old_terms(made);
     table->has_failed_values = made->is_flagged;
     table->is_named = table->is_examined = false;
     return sdb__key_set_exact(arena, table, made->is_time_unchecked, made->is_nocase_unchecked);
+}
+
+static bool may_have_terms_of_reals(const struct made *made)
+{
+    const struct index *index = made->index;
+
+    for (unsigned i = 0; index->spec && i < index->count; i++) {
+        const int column = index->parts[i].column;
+
+        if (column >= 0 && index->table->columns[column].affinity != AFFINITY_TEXT)
+            return sdb__semantics_is_full_text(&made->entry);
+    }
+    return false;
 }
 
 static void set_index_state(const struct schema *schema, struct made *made)
@@ -111,8 +126,9 @@ static void set_index_state(const struct schema *schema, struct made *made)
 
     assert(owner);
     /* The indexes of a view are filled with it. */
-    made->has_old_results &= !table->is_view && (index->has_expressions || index->where ||
-                                                 made->semantics == SEMANTICS_INVALID);
+    made->has_old_results &=
+        !table->is_view && (index->has_expressions || index->where ||
+                            made->semantics == SEMANTICS_INVALID || may_have_terms_of_reals(made));
     made->is_time_unchecked &= sdb__key_has_time(table, index);
     made->is_nocase_unchecked &= sdb__key_has_nocase(table, index);
     index->reads_zone = !made->has_pure_dates && sdb__index_may_read_zone(index);
@@ -120,8 +136,10 @@ static void set_index_state(const struct schema *schema, struct made *made)
         (table->is_stale && !table->is_view && index_may_use_generated(index)) ||
         (owner->is_nocase_unchecked && !owner->has_equal_keys && sdb__key_has_nocase(table, index));
 
-    index->state = made_is_outdated(made) || follows_table ? INDEX_STALE
-                   : made->is_flagged                      ? INDEX_DUPLICATES : INDEX_READY;
+    if ((made_is_outdated(made) && !made_has_old_terms(made)) || follows_table)
+        index->state = INDEX_STALE;
+    else
+        index->state = made->is_flagged ? INDEX_DUPLICATES : INDEX_READY;
 }
 
 sdb_status sdb__outdated_set_state(struct schema *schema, struct made *made)

@@ -13,6 +13,8 @@
  *   a maintained view   is_stale         its query runs instead
  *   generated columns   is_stale         they are computed when read (resolve/current_values.h)
  *   a primary key       exact parts      it is scanned, and neither searched nor taken as ordered
+ *
+ * An FTS table, and a full-text index on plain columns, stay in use (models/text/fts_old_reals.c).
  */
 #ifndef SDB_SQL_LEGACY_SCHEMA_OUTDATED_H
 #define SDB_SQL_LEGACY_SCHEMA_OUTDATED_H
@@ -23,6 +25,15 @@
 static inline bool entry_names_nocase(const struct entry *entry)
 {
     return entry->keyspace && sdb__semantics_mentions(entry->text, "nocase");
+}
+
+/* Whether a parsed entry is outdated only by its full-text terms, which its method migrates. */
+static inline bool made_has_old_terms(const struct made *made)
+{
+    const struct index *index = made->index;
+
+    return made->has_old_results && made->semantics != SEMANTICS_INVALID &&
+           (index ? !index->has_expressions && !index->where : table_is_virtual(made->table));
 }
 
 /* Whether the key of an index, or the primary key if that is NULL, has such a part. */

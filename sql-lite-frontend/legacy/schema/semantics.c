@@ -89,11 +89,16 @@ bool sdb__semantics_mentions(const char *text, const char *word)
 
 /* ---- names that became built-in ----------------------------------------------------------- */
 
+static bool is_quotable_word(struct token token, const char *word)
+{
+    if (token.size > 2 && strchr("\"`['", *token.text))
+        token = (struct token){token.text + 1, token.size - 2};
+    return is_word(token, word);
+}
+
 static int is_call_of(const void *name, struct token token, struct token next)
 {
-    if (token.size > 2 && strchr("\"`[", *token.text))
-        token = (struct token){token.text + 1, token.size - 2};
-    return is_word(token, name) && is_word(next, "(");
+    return is_quotable_word(token, name) && is_word(next, "(");
 }
 
 static int is_call_of_new_name(const void *context, struct token token, struct token next)
@@ -192,9 +197,29 @@ static bool is_maintained_view(const struct entry *entry)
     return true;
 }
 
+bool sdb__semantics_is_full_text(const struct entry *entry)
+{
+    static const char virtual_table[] = "CREATE VIRTUAL";
+    const bool is_index = strcmp(entry->kind, "index") == 0;
+    const char *at = entry->text, *end;
+    struct token token;
+
+    if (!at || (is_index ? !sdb__semantics_mentions(at, "fulltext")
+                         : ascii_ncasecmp(at, virtual_table, strlen(virtual_table)) != 0))
+        return false;
+    end = strchr(at, 0);
+    do token = next_word(&at, end);
+    while (token.size && !is_word(token, "using"));
+    token = next_word(&at, end);
+    return is_index ? is_quotable_word(token, "fulltext")
+                    : is_quotable_word(token, "fts3") || is_quotable_word(token, "fts4") ||
+                          is_quotable_word(token, "fts5");
+}
+
 bool sdb__semantics_may_store_results(const struct entry *entry)
 {
     if (!entry->text) return false;
+    if (sdb__semantics_is_full_text(entry)) return true;
     if (strcmp(entry->kind, "table") == 0) return may_have_generated_column(entry->text);
     if (strcmp(entry->kind, "view") == 0) return is_maintained_view(entry);
     return highest_score(entry->kind, entry->text, is_expression_token, NULL);

@@ -14,7 +14,9 @@
 struct entry;
 struct schema;
 
-/* Whether it is an expression or partial index, has a generated column, or is a maintained view. */
+/* Whether it is an FTS table or a full-text index, which store the terms of a value's text. */
+bool sdb__semantics_is_full_text(const struct entry *entry);
+/* Whether it is that, an expression or partial index, a maintained view, or generates a column. */
 bool sdb__semantics_may_store_results(const struct entry *entry);
 /* Whether the keys of a table, or of its indexes, can have been stored with trailing zeros. */
 bool sdb__time_keys_are_possible(const char *table_text, bool is_index);

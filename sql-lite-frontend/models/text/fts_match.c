@@ -160,6 +160,7 @@ static sdb_status prepare(struct fts_match *match)
     TRY(sdb__fts_unicode_read(table, instance_txn(table->instance, match->run)));
     TRY(parse_descriptor(match));
     if (!match->query) return SDB_OK;
+    TRY(sdb__fts_check_old_reals(match));
     size = (match->query->phrase_count + 1) * sizeof *match->phrase_documents;
     match->phrase_documents = sdb__arena_alloc(&match->query->arena, size);
     if (!match->phrase_documents) return SDB_NOMEM;

@@ -304,7 +304,7 @@ static void discard(struct instance *instance)
     .find_function = sdb__fts_find_function, .call = sdb__fts_call, .calls_through_views = true,   \
     .free_call_state = sdb__fts_free_call_state, .check = check_table, .flush = flush,             \
     .mark = mark, .rollback_to_mark = rollback_to_mark, .release = release, .discard = discard,    \
-    .open_models = sdb__inv_open_model
+    .open_models = sdb__inv_open_model, .migrate = sdb__fts_migrate
 
 const struct method sdb__fts5_method = {
     .convert = sdb__convert_fts5,

@@ -31,6 +31,7 @@ struct fts_table {
     bool has_sqlite_unicode;     /* of the tokenizer (fts_unicode.c) */
     struct fts_match *matches;   /* the queries in use, newest first */
     uint64_t generation;         /* raised by every write and rollback */
+    uint64_t snapshot_without_old_reals; /* the last that was searched (fts_old_reals.c), or 0 */
 
     /* The write transaction. */
     struct inv_writer *writer; /* NULL before its first write */
@@ -236,6 +237,17 @@ SDB_MUST_USE sdb_status sdb__fts_unicode_read(struct fts_table *table, sdb_txn *
 SDB_MUST_USE sdb_status sdb__fts_unicode_use_sqlite(struct fts_table *table);
 /* Gives it utf8proc's, to take the tokens of an older table. A table with documents is left. */
 SDB_MUST_USE sdb_status sdb__fts_unicode_use_utf8proc(struct fts_table *table);
+
+/* ---- fts_old_reals.c ---------------------------------------------------------------------- */
+
+/* Writes the text that earlier releases indexed for a value. Returns 0 if that has not changed. */
+size_t sdb__fts_old_real_text(const struct value *value, char to[NUMERAL_MOST]);
+/* The `migrate` callback. */
+sdb_status sdb__fts_migrate(struct instance *instance, struct run *run);
+SDB_MUST_USE sdb_status sdb__fts_awaits_migration(const struct instance *instance,
+                                                  const struct run *run, bool *out_awaits);
+/* Fails if the parsed query could miss a row, because the table has not been migrated. */
+SDB_MUST_USE sdb_status sdb__fts_check_old_reals(const struct fts_match *match);
 
 /* ---- fts_vocab.c -------------------------------------------------------------------------- */
 

@@ -106,7 +106,10 @@ static sdb_status tokenize_row(struct fts_table *table, const struct value *valu
 /* Whether another build may have indexed other tokens for this value of a column. */
 static bool may_drift(const struct fts_table *table, unsigned column, struct value text)
 {
+    char old[NUMERAL_MOST];
+
     if (table->config.unindexed[column] || text.type == VALUE_NULL) return false;
+    if (sdb__fts_old_real_text(&text, old)) return true;
     if (!value_is_bytes(&text)) return table->tokenizer->drift == TOKENIZER_DRIFT_ANY;
     if (table->config.locale) (void)sdb__fts_locale_take(&text);
     return sdb__tokenizer_may_drift(table->tokenizer, text.data, text.size);
@@ -152,6 +155,21 @@ sdb_status sdb__fts_delete_row(struct fts_table *table, int64_t rowid)
     return fts_has_records(table) ? sdb__fts_record_delete(table, rowid) : SDB_OK;
 }
 
+/* Without the content, no migration can replace the terms of old reals (fts_old_reals.c). */
+static sdb_status list_old_reals(struct fts_table *table, const struct value *values,
+                                 struct feed *feed)
+{
+    for (unsigned i = 0; i < table->config.column_count; i++) {
+        char text[NUMERAL_MOST];
+        const size_t size = sdb__fts_old_real_text(&values[i], text);
+
+        if (size && !table->config.unindexed[i])
+            TRY(sdb__tokenizer_run(table->tokenizer, TOKENIZE_DOCUMENT, (const uint8_t *)text,
+                                   (uint32_t)size, list_token, feed));
+    }
+    return SDB_OK;
+}
+
 sdb_status sdb__fts_delete_terms(struct fts_table *table, const struct method_change *change)
 {
     const sdb_allocator *allocator = table->instance->allocator;
@@ -161,6 +179,7 @@ sdb_status sdb__fts_delete_terms(struct fts_table *table, const struct method_ch
     TRY(sdb__fts_writer(table, &feed.writer));
     table->generation++;
     status = tokenize_row(table, change->values, list_token, &feed);
+    if (status == SDB_OK) status = list_old_reals(table, change->values, &feed);
     if (status == SDB_OK)
         status = sdb__inv_remove_terms(
             feed.writer, &(struct inv_removal){allocator, change->rowid.i, feed.terms,
@@ -455,6 +474,7 @@ static sdb_status judge_tokens(struct fts_table *table, struct run *run, struct 
     struct feed feed = {.run = run, .drifting = &drifting};
     struct inv_summary summary = {0};
     uint64_t count = 0;
+    bool awaits_migration;
 
     if (rows) sdb__method_rows_rewind(rows);
     sdb_status status = sum_rows(table, &feed, rows, &count);
@@ -468,6 +488,8 @@ static sdb_status judge_tokens(struct fts_table *table, struct run *run, struct 
     if (feed.checksum.sum != summary.checksum)
         return FAIL(SDB_CORRUPT, "the full-text index of %s does not match its content",
                     instance->name);
+    TRY(sdb__fts_awaits_migration(instance, run, &awaits_migration));
+    if (awaits_migration) return SDB_OK; /* a search that could miss an old real fails */
     return rows ? sdb__drift_fail("index", instance->name, "run REINDEX")
                 : sdb__drift_fail("table", instance->name, "run its 'rebuild' command");
 }
