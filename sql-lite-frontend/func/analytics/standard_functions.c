@@ -177,7 +177,7 @@ static sdb_status point_to_text(struct arena *arena, const struct value **arg)
 /* SQLite's printf() would stop at a conversion that it does not know. */
 static sdb_status f_standard_printf(SCALAR_PARAMS)
 {
-    const struct value **given = sdb__arena_alloc(call->arena, count * sizeof *given);
+    const struct value **given = sdb__arena_alloc(call->arena, count * sizeof(struct value *));
     struct value format;
     unsigned needed = 1;
 
