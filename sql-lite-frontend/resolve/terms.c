@@ -39,8 +39,54 @@ static void fail_out_of_range(struct resolver *r, const struct expr *x, const ch
                     ordinal_suffix(number), clause, columns);
 }
 
+/* Whether a name, looked up in the tables, is one of the results. That of USING can be. */
+static bool is_among_results(struct resolver *r, struct select *core, const struct expr *term)
+{
+    struct expr *copy = sdb__expr_copy(r->p, term);
+    const struct parse before = *r->p;
+    struct resolver aside = resolver_aside(r);
+    const struct item *i = core->result.first;
+
+    sdb__status_aside_begin();
+    sdb__resolve_over(&aside, copy, core);
+    sdb__status_aside_end();
+    if (r->p->status == SDB_INVALID) {
+        *r->p = before;
+        return false;
+    }
+    while (i && r->p->status == SDB_OK && !sdb__expr_same(copy, i->expr)) i = i->next;
+    return i != NULL;
+}
+
+static const struct expr *written_column(const struct expr *x)
+{
+    while (x->kind == EXPR_COLLATE && x->was_column) x = x->left;
+    return expr_unchecked(x);
+}
+
+/* In the standard dialect, the result `t.id` is named `id`. NULL: the tables decide. */
+static struct expr *result_with_column_name(struct resolver *r, struct select *core,
+                                            const struct expr *term)
+{
+    const struct item *found = NULL;
+
+    if (core->from.count == 1 && core->from.first->table) return NULL; /* both ways agree */
+    for (const struct item *i = core->result.first; i; i = i->next) {
+        const struct expr *x = written_column(i->expr);
+
+        if (i->name || x->kind != EXPR_COLUMN || !x->name ||
+            sdb__name_compare(x->name, term->name) != 0)
+            continue;
+        if (found && !sdb__expr_same(found->expr, i->expr)) return NULL;
+        found = i;
+    }
+    if (!found || is_among_results(r, core, term)) return NULL;
+    watch_result(r, &(struct item){.expr = (struct expr *)written_column(found->expr)}, term, core);
+    return found->expr;
+}
+
 /* ORDER BY 2, GROUP BY name: a column of the result. NULL: it is not one. */
-static struct expr *result_term(struct resolver *r, const struct select *core, const struct expr *x,
+static struct expr *result_term(struct resolver *r, struct select *core, const struct expr *x,
                                 const char *clause, unsigned number, bool names)
 {
     const struct item *item = core->result.first;
@@ -54,7 +100,8 @@ static struct expr *result_term(struct resolver *r, const struct select *core, c
     if (!names || x->kind != EXPR_NAME || x->table) return NULL;
     while (item && (!item->name || sdb__name_compare(item->name, x->name) != 0)) item = item->next;
     if (item && item->is_star) watch_result(r, item, x, core);
-    return item ? item->expr : NULL;
+    if (item) return item->expr;
+    return core->is_standard ? result_with_column_name(r, core, x) : NULL;
 }
 
 void sdb__resolve_terms(struct resolver *r, struct select *core, const struct items *terms,

@@ -155,6 +155,22 @@ START_TEST(functions_give_the_results_of_duckdb)
 }
 END_TEST
 
+START_TEST(order_by_takes_a_name_from_the_results_before_the_tables)
+{
+    DO("CREATE TABLE a(id INT, p DECIMAL(4, 1)); INSERT INTO a VALUES (4, 10), (1, 9);"
+       "CREATE TABLE b(id INT, p DECIMAL(4, 1)); INSERT INTO b VALUES (1, 1), (2, 2)");
+    GIVES("SELECT a.id FROM a, b ORDER BY id", "1;1;4;4");
+    GIVES("SELECT a.p, count(*) FROM a, b GROUP BY a.p ORDER BY p", "9.0|2;10.0|2");
+    GIVES("SELECT b.id FROM a LEFT JOIN b USING (id) ORDER BY id DESC", "1;NULL");
+    GIVES("SELECT a.id FROM a FULL JOIN b USING (id) ORDER BY id", "1;4;NULL");
+    GIVES("SELECT id, a.id FROM a FULL JOIN b USING (id) ORDER BY id", "1|1;2|NULL;4|4");
+    BALKS("SELECT a.id, b.id FROM a, b ORDER BY id", "ambiguous");
+    BALKS("/* sdb:sqlite */ SELECT a.id FROM a, b ORDER BY id", "ambiguous");
+    GIVES("CREATE VIEW v AS SELECT a.p FROM a, b ORDER BY p DESC LIMIT 1;"
+          "ALTER TABLE a RENAME p TO price; SELECT * FROM v", "10.0");
+}
+END_TEST
+
 START_TEST(queries_follow_the_standard)
 {
     DO("CREATE TABLE t(id INT PRIMARY KEY, g INT, n INT); INSERT INTO t VALUES (1, 1, 6), "
@@ -373,6 +389,7 @@ int main(void)
     tcase_add_test(cases, a_bound_integer_from_a_subquery_widens_to_a_decimal);
     tcase_add_test(cases, a_bound_null_keeps_an_integer_result);
     tcase_add_test(cases, functions_give_the_results_of_duckdb);
+    tcase_add_test(cases, order_by_takes_a_name_from_the_results_before_the_tables);
     tcase_add_test(cases, queries_follow_the_standard);
     tcase_add_test(cases, assignment_converts_or_fails);
     tcase_add_test(cases, defaults_are_converted_like_assigned_values);
