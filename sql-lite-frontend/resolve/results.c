@@ -147,7 +147,7 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         last = last->next;
         fact->has_collation = sdb__expr_has_collation(i->expr) && !is_number(from);
         if (core->before && count < core->before->column_count &&
-            core->before->columns[count].has_collation) {
+            core->before->columns[count].has_collation && !(core->is_standard && written)) {
             fact->collation = core->before->columns[count].collation; /* the first one's counts */
             fact->has_collation = true;
         }

@@ -231,6 +231,8 @@ START_TEST(compounds_pass_collations_on_as_sqlite_does)
     GIVES("SELECT x FROM (SELECT 'rEd' AS x UNION ALL SELECT tag FROM folded) WHERE x = 'red'",
           "red");
     GIVES("SELECT 'a' UNION SELECT 'A' UNION SELECT 'b' COLLATE NOCASE", "A;b");
+    GIVES("/* sdb:standard */ SELECT count(*) FROM (SELECT name FROM product WHERE name = 'bolt' "
+          "UNION SELECT 'BOLT' COLLATE NOCASE)", "1");
     GIVES("SELECT 'a' EXCEPT SELECT 'A' UNION SELECT 'b' COLLATE NOCASE", "b");
     GIVES("SELECT 'a' UNION SELECT 'A' UNION ALL SELECT 'b' COLLATE NOCASE", "A;a;b");
     GIVES("SELECT tag FROM folded UNION SELECT 'x'", "red;x");
