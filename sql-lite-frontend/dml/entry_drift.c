@@ -23,6 +23,7 @@
 #include "engine/pager/superblock.h"
 #include "engine/text/warning_list.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/format_level.h"
 #include "index/kv/core/txn_features.h"
 
 enum {
@@ -296,15 +297,23 @@ static sdb_status has_marker(const struct writer *w, const struct index *index, 
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
-/* Adds the locators if the index needs them and has none. */
+/*
+ * Adds the locators if the index needs them and has none. For the time zone they only save
+ * searches, and release 0.6.0 would take them for entries, so they wait until it has gone.
+ */
 static sdb_status ensure_locators(struct writer *w, const struct index *index, unsigned drift,
                                   bool *out_has)
 {
+    const uint32_t features =
+        FEATURE_SQL_RECORDED_RESULTS | (drift == DRIFT_BOTH ? 0 : FEATURES_OF_0_7);
+    sdb_db *db = w->eval.run->sql->databases[w->table->database].db;
     struct buffer both = {0};
 
     TRY(has_marker(w, index, out_has));
-    if (*out_has || (drift != DRIFT_BOTH && !index->reads_zone)) return SDB_OK;
-    TRY(sdb__txn_need_feature(writer_txn(w), FEATURE_SQL_RECORDED_RESULTS));
+    if (*out_has) return SDB_OK;
+    if (drift != DRIFT_BOTH && !(index->reads_zone && sdb__db_may_use_feature(db, features)))
+        return SDB_OK;
+    TRY(sdb__txn_need_feature(writer_txn(w), features));
     *out_has = true;
     TRY(sdb__txn_claim(writer_txn(w), w->table->keyspace));
     const sdb_status status = for_each_entry(w, index, add_locator, &both);
