@@ -17,6 +17,15 @@ FROM orders o JOIN customers c ON c.id = o.customer
 WHERE o.placed >= '2024-03-01'
 GROUP BY c.country
 ORDER BY revenue DESC;"""
+# No built-in function warns, so the reply to the next CREATE TABLE gets a warning in the browser.
+ADD_WARNING = """
+const [text] = arguments, original = window.fetch;
+window.fetch = async (path, options) => {
+  const response = await original(path, options);
+  if (!String(options?.body).includes("CREATE TABLE")) return response;
+  window.fetch = original;
+  return Response.json({...await response.json(), warnings: [text]});
+};"""
 
 
 def check_files():
@@ -128,8 +137,9 @@ def use_sql_panel(page, server):
     page.find("[role=status]", "Cancelled")
     page.submit(f'SELECT * FROM "{MARKUP}"')
     page.find(".error", MARKUP)
-    page.submit(f'CREATE TABLE "{MARKUP}"("{MARKUP}"); PRAGMA journal_size_limit = 0')
-    page.find(".output .warning", "has no effect")
+    page.script(ADD_WARNING, MARKUP)
+    page.submit(f'CREATE TABLE "{MARKUP}"("{MARKUP}")')
+    page.find(".output .warning", MARKUP)
     page.find("summary", MARKUP).click()
     page.find("aside li", MARKUP)
 

@@ -90,8 +90,11 @@ run "$sdb" "$url" "BEGIN; DELETE FROM c"
 like "$status:$err" "1:*rolled back*" "and so is an open one"
 run "$sdb" "$url" "SELECT count(*) FROM c" ".backup copy.sdb"
 like "$status:$out:$err" "1:2:*not on a server*" "refuses the commands that need a file"
-run "$sdb" "$url" "PRAGMA journal_size_limit = 0"
-like "$status:$err" "0:sdb: warning: *has no effect*" "passes a warning on"
+if [ -x /usr/bin/python3 ]; then
+    python_check "prints a server's warning" tests/services/server/warning_server.py warning
+else
+    skip "the mock server needs python3"
+fi
 
 reader=$("$sdb" token create "$url" 'a "reader"' --role read --ttl 1h)
 id=$(echo "$reader" | cut -d _ -f 2)

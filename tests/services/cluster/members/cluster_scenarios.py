@@ -98,10 +98,6 @@ def requests():
     with Cluster(SDB) as cluster:
         leader, follower, _ = cluster.roles()
         follower.sql(MODELS)
-        reply = follower.request("POST", "/v1/sql",
-                                 {"sql": "CREATE TABLE s(a); DROP TABLE s; "
-                                         "PRAGMA journal_size_limit = 0"})
-        assert b'"warnings":["PRAGMA' in reply.body, reply
         write_models(follower, 1)
         check_http(cluster)
         check_redis(cluster)
