@@ -62,9 +62,17 @@ static sdb_status meanwhile(sdb_call *call)
     return SDB_OK;
 }
 
-static sdb_status define_meanwhile(void *context, sdb_sql *connection)
+static sdb_status warn(sdb_call *call)
+{
+    sdb_sql_warn(sdb_call_context(call), "unwise");
+    return SDB_OK;
+}
+
+static sdb_status define_functions(void *context, sdb_sql *connection)
 {
     (void)context;
+    OK(sdb_sql_define(connection, &(sdb_function){sizeof(sdb_function), "warn", 0, .each = warn,
+                                                  .context = connection}));
     return sdb_sql_define(connection,
                           &(sdb_function){sizeof(sdb_function), "meanwhile", 1, .each = meanwhile});
 }
@@ -77,7 +85,7 @@ static sdb_status forward_call(const sdb_job_call *call)
 static sdb_job_runner *new_runner(void)
 {
     static const sdb_job_callback callback = {"work", forward_call};
-    const sdb_job_runner_options setup = {sizeof setup, &callback, 1, 0, define_meanwhile, NULL};
+    const sdb_job_runner_options setup = {sizeof setup, &callback, 1, 0, define_functions, NULL};
     sdb_job_runner *opened;
 
     OK(sdb_job_runner_open(db, &setup, &opened));
@@ -261,16 +269,16 @@ START_TEST(runner_reports_warnings_and_each_failure)
     char reports[sizeof result] = "";
 
     sdb_job_runner_on_report(runner, append_report, reports);
-    SCHEDULE(.target = "PRAGMA journal_size_limit = 0");
+    SCHEDULE(.target = "SELECT warn()");
     run_at(0);
     EXPECT("SELECT substr(message, 1, 32) FROM job_history('j')",
-           "rows changed: 0; warning: PRAGMA");
+           "rows changed: 0; warning: unwise");
     SCHEDULE(.target = "SELECT :typo", .max_attempts = 1);
     run_at(1);
     on_call = refuse_call;
     SCHEDULE(.kind = SDB_JOB_CALLBACK, .target = "work", .max_attempts = 1);
     run_at(2);
-    ck_assert_str_eq(reports, "j 0 PRAGMA;j 1 unknow;j 1 broken;");
+    ck_assert_str_eq(reports, "j 0 unwise;j 1 unknow;j 1 broken;");
     query("SELECT queue_create('gone')");
     OK(sdb_job_schedule(db, NULL, "a", &to_queue));
     OK(sdb_job_schedule(db, NULL, "b", &to_queue));
