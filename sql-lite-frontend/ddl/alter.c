@@ -28,7 +28,7 @@
 #include "sql-lite-frontend/resolve/failed_values.h"
 #include "sql-lite-frontend/schema/column_note.h"
 #include "sql-lite-frontend/schema/standard_table.h"
-#include "sql-lite-frontend/types/checked_column.h"
+#include "sql-lite-frontend/dml/checked_column.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
@@ -437,16 +437,13 @@ static sdb_status check_added_default(struct sdb_stmt *stmt, const struct table 
 {
     const struct column *c = &made->columns[column];
     const enum column_check check = sdb__column_declared_check(made, column);
-    sdb_status status;
     bool has_rows;
 
     /* needs_writing() sees to vectors. */
     if (!check || check == COLUMN_CHECK_VECTOR || c->generated || stmt->sql->pragmas.ignores_checks)
         return SDB_OK;
     TRY(find_row(stmt, table->database, table->name, NULL, 0, &has_rows));
-    status = has_rows ? sdb__column_run_check(check, c, &stmt->arena, c->missing) : SDB_OK;
-    if (status != SDB_END) return status;
-    return sdb__status_add(SDB_CONSTRAINT, "%s column %s.%s", c->type, table->name, c->name);
+    return has_rows ? sdb__column_check_default(check, table, c, &stmt->arena) : SDB_OK;
 }
 
 /* Copies the definitions of several columns, without the ADD COLUMN before each later one. */

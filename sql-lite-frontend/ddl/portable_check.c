@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/ddl/ddl.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/nested_type.h"
@@ -356,26 +356,19 @@ static sdb_status watch_definition(sdb_stmt *host, struct portability *c, const 
     return p.status;
 }
 
-sdb_status sdb__portable_check(sdb_sql *sql, const char *definition)
+sdb_status sdb__portable_check(sdb_stmt *host, const char *definition)
 {
-    struct arena arena = {.allocator = sql->allocator};
+    struct arena arena = {.allocator = host->sql->allocator};
     struct portability c = {{.column = ROWID, .found = ignore_name, .sees_operation = see_operation,
                              .sees_select = see_select}, .arena = &arena};
-    sdb_stmt *host = NULL; /* it keeps the schema current, and triggers are planned within it */
-    sdb_status status = sdb_stmt_prepare_sqlite(sql, "SELECT count(*) FROM main.sqlite_schema",
-                                                SDB_SQL_WHOLE, &host, NULL);
+    sdb_status status = watch_definition(host, &c, definition);
 
-    if (status == SDB_OK) status = sdb_stmt_step(host);
-    if (status == SDB_OK) {
-        status = watch_definition(host, &c, definition);
-        /* SQLite's files may have definitions that name what is missing. They give no answers. */
-        if (status == SDB_INVALID || status == SDB_OK) status = c.status;
-    }
+    /* SQLite's files may have definitions that name what is missing. They give no answers. */
+    if (status == SDB_INVALID || status == SDB_OK) status = c.status;
     if (c.status == SDB_INVALID)
         status = FAIL(SDB_INVALID, "%s %.100s could give other answers in SQLite: %s; change or "
                       "drop it in a copy of the database, and export that", c.kind, c.name,
                       c.cause);
-    sdb_stmt_free(host);
     sdb__arena_done(&arena);
     return status;
 }

@@ -24,7 +24,8 @@ static inline bool decimal_is_portable(struct strict type)
 /*
  * Checks the CREATE statement of a table, index, view or trigger of the main database.
  * SDB_INVALID: SQLite could give other answers; the message names the object, operand and type.
+ * `host` is a running query: it keeps the schema current, and triggers are planned within it.
  */
-SDB_MUST_USE sdb_status sdb__portable_check(sdb_sql *sql, const char *definition);
+SDB_MUST_USE sdb_status sdb__portable_check(sdb_stmt *host, const char *definition);
 
 #endif

@@ -3,12 +3,13 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/standard_table.h"
 #include "sql-lite-frontend/schema/vector_column.h"
-#include "sql-lite-frontend/types/checked_column.h"
+#include "sql-lite-frontend/dml/checked_column.h"
 #include "sql-lite-frontend/types/type_nested.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/stored_params.h"
@@ -94,7 +95,8 @@ void sdb__change_type_values(struct parse *p, const struct table *table, const i
             (*targets < 0 || *targets == table->rowid) && !expr_is_null_literal(i->expr))
             sdb__parse_fail(p, SDB_INVALID, i->expr->at, "column %s is GENERATED ALWAYS AS "
                             "IDENTITY, and takes only DEFAULT", table->columns[table->rowid].name);
-        if (column && p->is_standard && sdb__written_time_is_stored(table, column))
+        if (column && p->is_standard &&
+            sdb__written_time_is_stored(column, sdb__kind_of_table(table)->has_exact_time))
             sdb__written_time_cast(p, &i->expr, column->strict);
         if (column && column->policy == POLICY_ROUND) sdb__standard_assignment(p, &i->expr, column);
         if (column && may_promote) sdb__type_promote_assigned(p, i->expr, column->strict);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/dml/late_subqueries.h"
 #include "sql-lite-frontend/dml/method_write.h"
 #include "sql-lite-frontend/resolve/generated_value.h"
 #include "sql-lite-frontend/plan/select/plan_select.h"
@@ -90,59 +91,6 @@ static void add_old_row(struct resolver *r, struct select *core, const struct so
     }
 }
 
-/* ---- subqueries that run between writes --------------------------------------------------- */
-
-static bool items_have_select(const struct items *items)
-{
-    for (const struct item *i = items->first; i; i = i->next)
-        if (sdb__expr_has_select(i->expr)) return true;
-    return false;
-}
-
-static bool has_late_subquery(const struct change *change)
-{
-    for (const struct upsert *u = change->upsert; u; u = u->next)
-        if (items_have_select(&u->sets) || sdb__expr_has_select(u->where)) return true;
-    return items_have_select(&change->returning);
-}
-
-/*
- * A CTE on the inner side of a join that cannot be flattened is materialized, as in SQLite, so that
- * a later subquery sees the rows that the join saw.
- */
-static void materialize_joined_ctes(const struct source *s)
-{
-    for (; s; s = s->next) {
-        const struct select *body = s->with ? s->with->select : s->select;
-
-        if (!body || (s->with && (with_is_kept(s->with) || s->with->keeping == KEEP_NEVER)))
-            continue;
-        if (select_keeps_rows(body) && body->from.first && !body->before && !body->limit)
-            materialize_joined_ctes(body->from.first); /* flattening joins its sources instead */
-        else if (s->with)
-            s->with->keeping = KEEP_ALWAYS;
-    }
-}
-
-/* Has an uncorrelated subquery run once for each execution, whatever triggers write. */
-bool sdb__change_pin_subquery(void *changer, struct expr *x)
-{
-    if (x->select) x->select->epoch = &((struct changer *)changer)->epoch;
-    return true;
-}
-
-static bool is_other_table(void *changer, struct source *source)
-{
-    return source->table != ((const struct changer *)changer)->writer->table;
-}
-
-/* The same in RETURNING, unless the subquery reads the target table other than through a CTE. */
-static bool pin_returned_subquery(void *changer, struct expr *x)
-{
-    return !x->select || !sdb__select_walk(x->select, is_other_table, NULL, changer) ||
-           sdb__change_pin_subquery(changer, x);
-}
-
 /* ---- plans -------------------------------------------------------------------------------- */
 
 static struct op *plan_rows(struct planner *planner, struct resolver *r, const struct changer *c,
@@ -150,7 +98,7 @@ static struct op *plan_rows(struct planner *planner, struct resolver *r, const s
 {
     struct op *op;
 
-    if (c->pins_ctes && select->from.first) materialize_joined_ctes(select->from.first->next);
+    if (c->pins_ctes && select->from.first) sdb__change_materialize_ctes(select->from.first->next);
     planner->next_source = r->next_source;
     op = sdb__plan_select(planner, select, c->cells, planner->next_source++);
     r->next_source = planner->next_source;
@@ -276,7 +224,7 @@ static bool plan_returning(struct planner *planner, struct resolver *r, struct c
     c->returns_own = sdb__select_reads(&(struct select){.result = over->result}, c->writer->table);
     if (c->returns_own) c->is_direct = false; /* what their plan keeps would be void, too */
     for (const struct item *i = over->result.first; i; i = i->next)
-        (void)sdb__expr_walk(i->expr, pin_returned_subquery, c);
+        (void)sdb__expr_walk(i->expr, sdb__change_pin_returned, c);
     planner->next_source = r->next_source;
     c->returned = sdb__plan_codes(planner, &over->result, 0, &scope);
     r->next_source = planner->next_source;
@@ -634,7 +582,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     *c = (struct changer){.kind = statement->kind, .schema = planner->schema, .outer = outer,
                           .cells = cells, .is_merge_action = change->is_merge_action};
     if (change->merge) return sdb__merge_plan(planner, r, change, c) ? c : NULL;
-    c->pins_ctes = change->with && has_late_subquery(change);
+    c->pins_ctes = change->with && sdb__change_has_late_subquery(change);
     for (struct with *w = change->with; w; w = w->next) w->has_late_readers = c->pins_ctes;
     names->with = change->with;
     over = c->kind == STATEMENT_INSERT ? sdb__resolve_written_table(r, change->table, NULL)

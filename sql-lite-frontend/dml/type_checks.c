@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * type_checks.c: validates what is written to checked columns (types/checked_column.h).
+ * type_checks.c: validates what is written to checked columns (dml/checked_column.h).
  *
  * As with a CHECK constraint, ignore_check_constraints turns that off, and an UPDATE is not held to
  * columns that it leaves alone. That keeps invalid rows usable after a copy from an older table.
@@ -14,7 +14,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/legacy/exec/dump_mode.h"
 #include "sql-lite-frontend/schema/vector_column.h"
-#include "sql-lite-frontend/types/checked_column.h"
+#include "sql-lite-frontend/dml/checked_column.h"
 
 static bool may_change_column(const struct changer *c, unsigned column)
 {

@@ -426,9 +426,8 @@ static bool modify(struct moment *m, const char *text, bool first)
         m->past = 0;
     } else if (strncmp(text, "start of ", 9) == 0) {
         return start_of(m, text + 9);
-    } else if (strncmp(text, "end of ", 7) == 0) {
-        return end_of(m, text + 7);
     } else {
+        if (strncmp(text, "end of ", 7) == 0) return end_of(m, text + 7);
         return strncmp(text, "weekday ", 8) == 0 && next_weekday(m, text + 8);
     }
     return true;

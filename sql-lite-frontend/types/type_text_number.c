@@ -115,10 +115,10 @@ void sdb__text_number_search(const struct typing *t, const struct expr *x, struc
     result.strict = x->select->columns[column].strict;
     if (expr_is_typed(&result)) return;
     sdb__type_param_storage(p, *left);
-    if (certain_type(*left) == STRICT_TEXT && sdb__expr_is_plain_number(&result) &&
-        ((*left)->kind != EXPR_COLUMN || check == OPERAND_REFUSED))
-        sdb__operand_convert(p, left, strict_of(STRICT_REAL), check);
-    else if ((*left)->is_mixed_member && sdb__expr_is_plain_number(&result))
+    const bool is_converted_text = certain_type(*left) == STRICT_TEXT &&
+                                   ((*left)->kind != EXPR_COLUMN || check == OPERAND_REFUSED);
+
+    if ((is_converted_text || (*left)->is_mixed_member) && sdb__expr_is_plain_number(&result))
         sdb__operand_convert(p, left, strict_of(STRICT_REAL), check);
     if (!sdb__expr_is_plain_number(*left) ||
         (certain_type(&result) != STRICT_TEXT && !returns_mixed_member(x->select, column)))

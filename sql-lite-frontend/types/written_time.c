@@ -2,7 +2,6 @@
 /* written_time.c: see written_time.h. */
 #include "sql-lite-frontend/types/written_time.h"
 
-#include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -11,10 +10,10 @@ static bool has_no_zone(struct strict type)
     return type.type == STRICT_DATE || type.type == STRICT_TIMESTAMP || type.type == STRICT_TIME;
 }
 
-bool sdb__written_time_is_stored(const struct table *table, const struct column *column)
+bool sdb__written_time_is_stored(const struct column *column, bool is_series)
 {
     return column->policy == POLICY_ROUND && has_no_zone(column->strict) &&
-           !(column->strict.type == STRICT_TIMESTAMP && sdb__kind_of_table(table)->has_exact_time);
+           !(column->strict.type == STRICT_TIMESTAMP && is_series);
 }
 
 #define MIDNIGHT "2000-01-01 00:00:00" /* an offset is valid if it can follow this */

@@ -13,7 +13,7 @@
 #include "sql-lite-frontend/types/typing.h"
 
 /* Whether the column takes times so from a standard statement. Those of a series are instants. */
-bool sdb__written_time_is_stored(const struct table *table, const struct column *column);
+bool sdb__written_time_is_stored(const struct column *column, bool is_series);
 /* If `to` is such a type, removes the offset from the text of a time. Other values stay. */
 SDB_MUST_USE sdb_status sdb__written_time_value(struct arena *arena, struct strict to,
                                                 struct value *v);

@@ -22,6 +22,7 @@ prints()
 
 # prints_reals EXPECTED COMMAND...: the same, for a recording that may have reals with 15 digits, as
 # releases up to 0.6.0 printed them. A longer real that it does not contain is rounded to those.
+# shellcheck disable=SC2016,SC2317
 prints_reals()
 {
     recording=$1

@@ -336,3 +336,15 @@ bool plaintable_is_materialized(const char *definition)
 
     return strncmp(definition, start, strlen(start)) == 0;
 }
+
+sdb_status plaintable_check_answers(sdb_sql *sql, const char *definition)
+{
+    sdb_stmt *host = NULL;
+    sdb_status status = sdb_stmt_prepare_sqlite(sql, "SELECT count(*) FROM main.sqlite_schema",
+                                                SDB_SQL_WHOLE, &host, NULL);
+
+    if (status == SDB_OK) status = sdb_stmt_step(host);
+    if (status == SDB_OK) status = sdb__portable_check(host, definition);
+    sdb_stmt_free(host);
+    return status;
+}

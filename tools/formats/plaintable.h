@@ -3,6 +3,8 @@
 #ifndef SDB_TOOLS_PLAINTABLE_H
 #define SDB_TOOLS_PLAINTABLE_H
 
+#include <sdb/sql.h>
+
 #include "tools/common/bytebuf.h"
 
 /* Adds a CREATE TABLE of sqlite_schema to `out`; one that SQLite knows all of, as it is. */
@@ -21,5 +23,7 @@ bool plaintable_has_checked_column(const char *definition);
 bool plaintable_is_standard(const char *definition);
 #define PLAINTABLE_STANDARD_MESSAGE                                                                \
     "%s is defined in the standard dialect, which SQLite lacks; export tables as CSV or Parquet"
+/* Fails if a definition of `sql` could give other answers in a copy for SQLite. */
+SDB_MUST_USE sdb_status plaintable_check_answers(sdb_sql *sql, const char *definition);
 
 #endif

@@ -20,7 +20,6 @@
 #include <unistd.h>
 #include <sdb/sql.h>
 
-#include "sql-lite-frontend/ddl/portable_check.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
 #include "tools/common/bytebuf.h"
 #include "tools/formats/plaintable.h"
@@ -475,7 +474,7 @@ static int copy_object(struct copy *c, struct object *o)
     if (lacking) return skip_dependent(c, o, lacking);
     if (!c->import && plaintable_is_standard(o->sql))
         return tool_fail(c->tool, PLAINTABLE_STANDARD_MESSAGE, o->name);
-    status = c->import ? SDB_OK : sdb__portable_check(c->sql, o->sql);
+    status = c->import ? SDB_OK : plaintable_check_answers(c->sql, o->sql);
     if (status != SDB_OK) return tool_fail_status(c->tool, status);
     if (!c->import && strcmp(o->type, "index") == 0) return export_index(c, o);
     done = c->import ? run(c, o->sql) : table ? define_plain(c, o) : export_definition(c, o);

@@ -13,7 +13,6 @@
 
 #include "index/kv/core/missing_objects.h"
 #include "sql-lite-frontend/legacy/api/dump_needs.h"
-#include "sql-lite-frontend/ddl/portable_check.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "tools/common/bytebuf.h"
@@ -22,6 +21,7 @@
 #include "tools/common/escape.h"
 #include "tools/common/files.h"
 #include "tools/formats/plaintable.h"
+#include "tools/shell/dump_select.h"
 #include "tools/shell/shell.h"
 
 static char statement_end[] = ";\n";
@@ -238,63 +238,17 @@ struct dumping {
     int done;
 };
 
-/*
- * The next column: || ',' || quote("name"); but not of texts with a zero byte, which quote() cuts,
- * or with CR LF, of which SQLite's shell reads only the second. Nor of -0.0, whose sign quote()
- * drops and atan2() shows. The + makes a list or struct plain text.
- */
-static void add_quoted_value(struct dumping *d, sdb_slice name, bool is_first)
-{
-    struct bytebuf text = {0};
-    static const char *const around[] = {
-        "iif(typeof(", ") = 'text' AND instr(", ", char(0)) + instr(",
-        ", char(13, 10)), 'CAST(' || quote(CAST(", " AS BLOB)) || ' AS TEXT)', iif(typeof(",
-        ") = 'real' AND NOT +", " AND atan2(+", ", -1) < 0, '-0.0', quote(", ")))"};
-    const size_t count = sizeof around / sizeof *around;
-
-    bytebuf_add(&text, name.data, name.size);
-    bytebuf_add_text(&d->select, is_first ? " || " : " || ',' || ");
-    for (size_t i = 0; i < count; i++) {
-        bytebuf_add_text(&d->select, around[i]);
-        if (i + 1 < count) bytebuf_add_quoted_text(&d->select, bytebuf_text(&text), '"');
-    }
-    bytebuf_done(&text);
-}
-
 struct dumped_table {
     struct dumping *dump;
     sdb_stmt *all; /* SELECT * of the table, for its types; NULL unless the dump is for SQLite */
 };
 
-static bool has_time_zone(const struct dumped_table *table, const char *column)
-{
-    for (unsigned i = 0; table->all && i < sdb_stmt_columns(table->all); i++) {
-        const char *type = sdb_stmt_result_type(table->all, i).name;
-
-        if (strcmp(sdb_stmt_name(table->all, i), column) == 0)
-            return type && strcmp(type, "TIMESTAMPTZ") == 0;
-    }
-    return false;
-}
-
-/* SQLite's date functions take UTC without an offset, and cannot read "+00". */
 static int add_column(void *context, sdb_stmt *row)
 {
     const struct dumped_table *table = context;
-    const sdb_slice name = sdb_stmt_text(row, 1);
-    struct bytebuf *select = &table->dump->select, column = {0};
 
-    bytebuf_add(&column, name.data, name.size);
-    select->failed |= column.failed;
-    if (has_time_zone(table, bytebuf_text(&column))) {
-        bytebuf_add_text(select, sdb_stmt_int(row, 0) ? " || ',' || " : " || ");
-        bytebuf_add_text(select, "replace(quote(");
-        bytebuf_add_quoted_text(select, bytebuf_text(&column), '"');
-        bytebuf_add_text(select, "), '+00', '')");
-    } else {
-        add_quoted_value(table->dump, name, sdb_stmt_int(row, 0) == 0);
-    }
-    bytebuf_done(&column);
+    dump_select_column(&table->dump->select, sdb_stmt_text(row, 1), sdb_stmt_int(row, 0) == 0,
+                       table->all);
     return 0;
 }
 
@@ -369,7 +323,8 @@ static int dump_step(struct dumping *d, const struct vtab_step *step)
     for (unsigned i = 0; i < step->width; i++) {
         char name[16];
 
-        add_quoted_value(d, (sdb_slice){name, (size_t)snprintf(name, sizeof name, "v%u", i)}, !i);
+        dump_select_value(&d->select,
+                          (sdb_slice){name, (size_t)snprintf(name, sizeof name, "v%u", i)}, !i);
     }
     bytebuf_add_text(&d->select, " || ')' FROM sdb_rows");
     if (head.failed) d->select.failed = head.failed;
@@ -471,7 +426,7 @@ static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
     else if (d->for_sqlite && plaintable_is_standard(bytebuf_text(&text)))
         d->done = tool_fail(d->shell->tool, PLAINTABLE_STANDARD_MESSAGE, name);
     else if (d->for_sqlite &&
-             (status = sdb__portable_check(d->shell->sql, bytebuf_text(&text))) != SDB_OK)
+             (status = plaintable_check_answers(d->shell->sql, bytebuf_text(&text))) != SDB_OK)
         d->done = tool_fail_status(d->shell->tool, status);
     else
         is_handled = false;

@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/api/text_export.h"
+#include "sql-lite-frontend/method/kind_list.h"
 #include "sql-lite-frontend/parse/dialect.h"
 #include "sql-lite-frontend/schema/strict.h"
 #include "sql-lite-frontend/schema/vector_column.h"
@@ -114,7 +115,8 @@ static bool ignores_offset(const struct table_load *load, const struct table *ta
     const int number = table && table->columns ? sdb__table_column(table, name) : -1;
 
     return load->runs_in_standard && number >= 0 &&
-           sdb__written_time_is_stored(table, &table->columns[number]);
+           sdb__written_time_is_stored(&table->columns[number],
+                                       sdb__kind_of_table(table)->has_exact_time);
 }
 
 static const char *keep_column(struct table_load *load, sdb_stmt *stmt, unsigned column)

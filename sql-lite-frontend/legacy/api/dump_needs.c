@@ -15,7 +15,7 @@
 #include "sql-lite-frontend/legacy/resolve/refused_definitions.h"
 #include "sql-lite-frontend/legacy/schema/semantics.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/types/checked_column.h"
+#include "sql-lite-frontend/dml/checked_column.h"
 
 static sdb_status check_stored_values(struct sdb_sql *sql, const struct table *table,
                                       const struct column *column, enum column_check check)

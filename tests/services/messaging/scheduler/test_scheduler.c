@@ -2,6 +2,7 @@
 /* test_scheduler.c: jobs and runners on a simulated disk, with a clock that the test sets. */
 #include <pthread.h>
 #include <sdb/function.h>
+#include <sdb/hook.h>
 #include <sdb/message_queue.h>
 #include <sdb/replication.h>
 
@@ -53,28 +54,21 @@ static const char *query(const char *text)
 #define TRY_SCHEDULE(...) sdb_job_schedule(db, NULL, "j", &(sdb_job){sizeof(sdb_job), __VA_ARGS__})
 #define SCHEDULE(...) OK(TRY_SCHEDULE(__VA_ARGS__))
 
-/* meanwhile(ms) moves the clock, and runs concurrent_sql once on another connection. */
+/* meanwhile(ms) moves the clock, and runs concurrent_sql on another connection. NULL warns. */
 static sdb_status meanwhile(sdb_call *call)
 {
+    if (sdb_arg_type(call, 0) == SDB_NULL) sdb_sql_warn(sdb_call_context(call), "unwise");
     kv_clock_ms += (uint64_t)sdb_arg_int(call, 0);
     if (concurrent_sql) query(concurrent_sql);
     concurrent_sql = NULL;
     return SDB_OK;
 }
 
-static sdb_status warn(sdb_call *call)
-{
-    sdb_sql_warn(sdb_call_context(call), "unwise");
-    return SDB_OK;
-}
-
-static sdb_status define_functions(void *context, sdb_sql *connection)
+static sdb_status define_meanwhile(void *context, sdb_sql *connection)
 {
     (void)context;
-    OK(sdb_sql_define(connection, &(sdb_function){sizeof(sdb_function), "warn", 0, .each = warn,
-                                                  .context = connection}));
-    return sdb_sql_define(connection,
-                          &(sdb_function){sizeof(sdb_function), "meanwhile", 1, .each = meanwhile});
+    return sdb_sql_define(connection, &(sdb_function){sizeof(sdb_function), "meanwhile", 1,
+                                                      .each = meanwhile, .context = connection});
 }
 
 static sdb_status forward_call(const sdb_job_call *call)
@@ -85,7 +79,7 @@ static sdb_status forward_call(const sdb_job_call *call)
 static sdb_job_runner *new_runner(void)
 {
     static const sdb_job_callback callback = {"work", forward_call};
-    const sdb_job_runner_options setup = {sizeof setup, &callback, 1, 0, define_functions, NULL};
+    const sdb_job_runner_options setup = {sizeof setup, &callback, 1, 0, define_meanwhile, NULL};
     sdb_job_runner *opened;
 
     OK(sdb_job_runner_open(db, &setup, &opened));
@@ -269,7 +263,7 @@ START_TEST(runner_reports_warnings_and_each_failure)
     char reports[sizeof result] = "";
 
     sdb_job_runner_on_report(runner, append_report, reports);
-    SCHEDULE(.target = "SELECT warn()");
+    SCHEDULE(.target = "SELECT meanwhile(NULL)");
     run_at(0);
     EXPECT("SELECT substr(message, 1, 32) FROM job_history('j')",
            "rows changed: 0; warning: unwise");

@@ -5,8 +5,8 @@
  * Their declaration promises something that SQLite, or an earlier release, did not enforce. Stored
  * rows may therefore fail the check, and stay readable.
  */
-#ifndef SDB_SQL_TYPES_CHECKED_COLUMN_H
-#define SDB_SQL_TYPES_CHECKED_COLUMN_H
+#ifndef SDB_SQL_DML_CHECKED_COLUMN_H
+#define SDB_SQL_DML_CHECKED_COLUMN_H
 
 #include "sql-lite-frontend/schema/schema.h"
 
@@ -31,5 +31,9 @@ SDB_MUST_USE sdb_status sdb__column_find_check(struct arena *arena, const struct
 /* SDB_END, with a message that names the cause: the column refuses the value. */
 SDB_MUST_USE sdb_status sdb__column_run_check(enum column_check check, const struct column *column,
                                               struct arena *arena, struct value value);
+/* Checks the value that existing rows read in an added column. SDB_CONSTRAINT: it is refused. */
+SDB_MUST_USE sdb_status sdb__column_check_default(enum column_check check,
+                                                  const struct table *table,
+                                                  const struct column *column, struct arena *arena);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* checked_column.c: see checked_column.h. */
-#include "sql-lite-frontend/types/checked_column.h"
+#include "sql-lite-frontend/dml/checked_column.h"
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
@@ -76,4 +76,14 @@ sdb_status sdb__column_run_check(enum column_check check, const struct column *c
     case COLUMN_CHECK_INTERVAL: return refuse_new_value(UNTYPED_INTERVAL_PROBLEM);
     default: return SDB_OK;
     }
+}
+
+sdb_status sdb__column_check_default(enum column_check check, const struct table *table,
+                                     const struct column *column, struct arena *arena)
+{
+    const sdb_status status = sdb__column_run_check(check, column, arena, column->missing);
+
+    if (status != SDB_END) return status;
+    return sdb__status_add(SDB_CONSTRAINT, "%s column %s.%s", column->type, table->name,
+                           column->name);
 }
