@@ -350,7 +350,6 @@ static void resolve_from(struct resolver *r, struct select *core)
 
 void sdb__resolve_source_terms(struct resolver *r, struct source *s, struct select *core)
 {
-    sdb__resolve_row_filters(s->on);
     if (!s->using.first && !s->natural) resolve_expr(r, s->on, core);
     core->resolving_args = true;
     if (!s->has_resolved_args) sdb__resolve_items(r, &s->args, core);
@@ -391,7 +390,6 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     core->may_aggregate = core->may_window = core->resolving_result = false;
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
         if (s->match < JOIN_SEMI) sdb__resolve_source_terms(r, s, core);
-    sdb__resolve_row_filters(core->where);
     resolve_expr(r, core->where, core);
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
         if (s->function) sdb__resolve_call_terms(r->p, s, core->where);

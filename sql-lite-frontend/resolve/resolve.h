@@ -226,11 +226,6 @@ static inline int resolver_only(int database)
 void sdb__resolve_row_truths(struct resolver *r, struct expr *x, struct select *core);
 /* (a, b) = (c, d) and the like become comparisons of their values. */
 void sdb__resolve_rows(struct parse *p, struct expr *x);
-/*
- * Call this on WHERE or ON before it is resolved. In a term `row = (SELECT …)`, also with IS,
- * SQLite gives the subquery's columns no collation.
- */
-void sdb__resolve_row_filters(struct expr *x);
 /* After the operands are resolved, a COLLATE in a subquery that gives a row counts as written. */
 void sdb__resolve_row_collations(struct parse *p, struct expr *x);
 /* What the types of STRICT tables mean for an operation that was resolved (resolve_strict.c). */

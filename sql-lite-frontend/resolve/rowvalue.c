@@ -97,6 +97,7 @@ static void look_for_each(struct parse *p, struct expr *x)
 static void compare_each(struct parse *p, struct expr *x)
 {
     if (!x->left || width_of(x->left) == 1) return;
+    if (x->left->kind == EXPR_SELECT) x->left->was_column = true; /* see drop_collations */
     for (struct item *i = x->list.first; i; i = i->next ? i->next->next : NULL)
         i->expr = combine(p, OP_EQ, x->left, i->expr);
     x->left = NULL;
@@ -128,6 +129,12 @@ void sdb__resolve_row_truths(struct resolver *r, struct expr *x, struct select *
     }
 }
 
+/* In SQLite's dialect, a compared subquery has collations only in CASE and before BETWEEN. */
+static void drop_collations(struct expr *operand)
+{
+    if (operand->kind == EXPR_SELECT && !operand->was_column) operand->was_computed = true;
+}
+
 void sdb__resolve_rows(struct parse *p, struct expr *x)
 {
     unsigned width;
@@ -142,6 +149,10 @@ void sdb__resolve_rows(struct parse *p, struct expr *x)
     width = x->left->kind == EXPR_ROW ? x->left->list.count : width_of(x->right);
     if (width == 1) width = width_of(x->left);
     if (width == 1) return;
+    if (!x->is_standard) {
+        drop_collations(x->left);
+        drop_collations(x->right);
+    }
     left = row_of(p, x->left, width);
     right = row_of(p, x->right, width);
     if (p->status != SDB_OK) return;
@@ -160,6 +171,7 @@ static void lift_collate(struct parse *p, struct expr **at)
     bool is_written;
 
     if (x->kind != EXPR_SELECT || x->among < 2 || x->was_computed) return;
+    x->was_column = false; /* drop_collations has passed it */
     result = x->select->values ? x->select->values->last->items.first : x->select->result.first;
     for (int i = 0; i < x->column; i++) result = result->next;
     how = sdb__expr_collation(result->expr, &is_written);
@@ -179,18 +191,6 @@ void sdb__resolve_row_collations(struct parse *p, struct expr *x)
     for (struct item *i = x->left->list.first; i; i = i->next) lift_collate(p, &i->expr);
 }
 
-void sdb__resolve_row_filters(struct expr *x)
-{
-    while (x && x->kind == EXPR_BINARY && x->op == OP_AND) {
-        sdb__resolve_row_filters(x->right);
-        x = x->left;
-    }
-    if (!x || x->is_standard || x->kind != EXPR_BINARY || (x->op != OP_EQ && x->op != OP_IS))
-        return;
-    if (x->left->kind == EXPR_ROW && x->right->kind == EXPR_SELECT) x->right->was_computed = true;
-    if (x->right->kind == EXPR_ROW && x->left->kind == EXPR_SELECT) x->left->was_computed = true;
-}
-
 /* As it is read, it is two comparisons that share their left side. */
 static bool is_no_between(void *context, struct expr *x)
 {
@@ -207,6 +207,7 @@ void sdb__resolve_between(struct parse *p, struct expr *x, bool is_resolved)
 
     if (x->kind != EXPR_BINARY || is_no_between(NULL, x)) return;
     left = x->left->left;
+    if (!is_resolved && left->kind == EXPR_SELECT && width_of(left) > 1) left->was_column = true;
     if (!is_resolved && (left->kind == EXPR_ROW || left->kind == EXPR_SELECT)) return;
     /* of one within another, each would double the work of all who go through the tree */
     if (sdb__expr_walk_deep(left, is_no_between, NULL) &&

@@ -248,11 +248,12 @@ START_TEST(true_in_a_row_value_is_one)
 }
 END_TEST
 
-START_TEST(rows_of_subqueries_compare_like_written_rows)
+START_TEST(rows_of_subqueries_have_the_collations_of_sqlite)
 {
-    GIVES("SELECT (1, tag) = (SELECT 1, 'red' COLLATE NOCASE) FROM plain", "1");
+    GIVES("SELECT (1, tag) = (SELECT 1, 'red' COLLATE NOCASE) FROM plain", "0");
+    GIVES("SELECT (SELECT 1, 'a' COLLATE NOCASE) BETWEEN (1, 'A') AND (1, 'A')", "1");
     GIVES("SELECT count(*) FROM plain WHERE (1, tag) = (SELECT 1, 'red' COLLATE NOCASE)", "0");
-    GIVES("SELECT (SELECT 1, 'a' WHERE 0 UNION ALL SELECT 1, tag FROM folded) = (1, 'RED')", "1");
+    GIVES("SELECT (SELECT 1, 'a' WHERE 0 UNION ALL SELECT 1, tag FROM folded) = (1, 'RED')", "0");
     GIVES("SELECT (0, 'a') IN (SELECT 0.0, 'a' UNION ALL SELECT tag, NULL FROM plain)", "0");
 }
 END_TEST
@@ -295,7 +296,7 @@ int main(void)
     tcase_add_test(cases, a_schema_table_has_both_of_its_names);
     tcase_add_test(cases, compounds_pass_collations_on_as_sqlite_does);
     tcase_add_test(cases, true_in_a_row_value_is_one);
-    tcase_add_test(cases, rows_of_subqueries_compare_like_written_rows);
+    tcase_add_test(cases, rows_of_subqueries_have_the_collations_of_sqlite);
     tcase_add_test(cases, disabled_views_and_triggers_are_only_not_run);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
