@@ -466,7 +466,8 @@ START_TEST(names_reach_as_far_as_in_sqlite)
           "cannot reference objects in database main");
     DO("CREATE TEMP VIEW seats AS SELECT * FROM main.seat; CREATE VIEW own AS SELECT 1 IN main.n");
     GIVES("SELECT left('ab', 1)", "a");
-    GIVES("SELECT (SELECT no, who FROM seat) = (2, 'ANN'), (SELECT who FROM seat) = 'ANN'", "1|0");
+    GIVES("SELECT (SELECT no, who FROM seat) = (2, 'ANN'), (SELECT who FROM seat) = 'ANN'", "0|0");
+    GIVES("SELECT (SELECT no, who FROM seat) BETWEEN (2, 'ANN') AND (2, 'ANN')", "1");
 }
 END_TEST
 
