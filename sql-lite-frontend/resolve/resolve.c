@@ -257,9 +257,10 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     const struct expr *truth;
 
     if (sdb__resolve_nested(r, x, core)) return;
-    if (x->kind == EXPR_BINARY || x->kind == EXPR_IN) {
+    if (x->kind == EXPR_BINARY || x->kind == EXPR_IN || x->kind == EXPR_CASE) {
         sdb__resolve_subquery_width(r, x->left, core);
         sdb__resolve_subquery_width(r, x->right, core);
+        sdb__resolve_between_row(r, x, core);
         if (r->p->status != SDB_OK) return;
     }
     if (x->op == OP_AND) sdb__resolve_between(r->p, x, false);

@@ -92,7 +92,7 @@ bool sdb__ask_has_ignored(const struct statement *statement, int database, uint3
 bool sdb__reindex_selects(const struct sdb_sql *sql, const struct statement *s,
                           const struct index *index);
 
-/* Tells whoever watches of a source, a column at some place, a qualifier, a resolved name. */
+/* Report a resolved source, column, qualifier or name to `r->watch`, if it is set. */
 void sdb__watch_source(const struct resolver *r, const struct source *source);
 void sdb__watch_column(const struct resolver *r, const struct source *source, int column,
                        uint32_t at);
@@ -238,6 +238,8 @@ bool sdb__select_is_returned(const struct parse *p, const struct select *core);
 void sdb__resolve_result_params(struct resolver *r, struct select *core);
 void sdb__resolve_compound_types(struct resolver *r, struct select *last);
 struct strict sdb__resolve_column_type(const struct table *table, const struct column *column);
+/* Turns a subquery of several columns before BETWEEN into a row. Ignores other expressions. */
+void sdb__resolve_between_row(struct resolver *r, struct expr *x, struct select *core);
 /* Has a BETWEEN compute its left side once, where that matters; resolved or not. */
 void sdb__resolve_between(struct parse *p, struct expr *x, bool is_resolved);
 /*

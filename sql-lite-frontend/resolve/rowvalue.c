@@ -2,6 +2,7 @@
 /* rowvalue.c: comparisons of rows of values, as comparisons of what is in them; and IS TRUE. */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
+#include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 /* An operator in the dialect of its operands. */
@@ -52,7 +53,7 @@ static const struct item *row_of(struct parse *p, const struct expr *x, unsigned
     return list.first;
 }
 
-/* (SELECT a, b …) IN …: its columns, one by one. */
+/* Replaces a subquery on the left of `x` with the row of its columns, which keep collations. */
 static void take_apart(struct parse *p, struct expr *x)
 {
     unsigned width = width_of(x->left);
@@ -97,7 +98,7 @@ static void look_for_each(struct parse *p, struct expr *x)
 static void compare_each(struct parse *p, struct expr *x)
 {
     if (!x->left || width_of(x->left) == 1) return;
-    if (x->left->kind == EXPR_SELECT) x->left->was_column = true; /* see drop_collations */
+    take_apart(p, x);
     for (struct item *i = x->list.first; i; i = i->next ? i->next->next : NULL)
         i->expr = combine(p, OP_EQ, x->left, i->expr);
     x->left = NULL;
@@ -132,7 +133,7 @@ void sdb__resolve_row_truths(struct resolver *r, struct expr *x, struct select *
 /* In SQLite's dialect, a compared subquery has collations only in CASE and before BETWEEN. */
 static void drop_collations(struct expr *operand)
 {
-    if (operand->kind == EXPR_SELECT && !operand->was_column) operand->was_computed = true;
+    if (operand->kind == EXPR_SELECT) operand->was_computed = true;
 }
 
 void sdb__resolve_rows(struct parse *p, struct expr *x)
@@ -171,7 +172,6 @@ static void lift_collate(struct parse *p, struct expr **at)
     bool is_written;
 
     if (x->kind != EXPR_SELECT || x->among < 2 || x->was_computed) return;
-    x->was_column = false; /* drop_collations has passed it */
     result = x->select->values ? x->select->values->last->items.first : x->select->result.first;
     for (int i = 0; i < x->column; i++) result = result->next;
     how = sdb__expr_collation(result->expr, &is_written);
@@ -200,6 +200,15 @@ static bool is_no_between(void *context, struct expr *x)
                                       x->left->left != x->right->left);
 }
 
+void sdb__resolve_between_row(struct resolver *r, struct expr *x, struct select *core)
+{
+    if (x->kind != EXPR_BINARY || is_no_between(NULL, x)) return;
+    sdb__resolve_subquery_width(r, x->left->left, core);
+    if (r->p->status != SDB_OK) return;
+    take_apart(r->p, x->left);
+    x->right->left = x->left->left;
+}
+
 void sdb__resolve_between(struct parse *p, struct expr *x, bool is_resolved)
 {
     struct items bounds = {0};
@@ -207,7 +216,6 @@ void sdb__resolve_between(struct parse *p, struct expr *x, bool is_resolved)
 
     if (x->kind != EXPR_BINARY || is_no_between(NULL, x)) return;
     left = x->left->left;
-    if (!is_resolved && left->kind == EXPR_SELECT && width_of(left) > 1) left->was_column = true;
     if (!is_resolved && (left->kind == EXPR_ROW || left->kind == EXPR_SELECT)) return;
     /* of one within another, each would double the work of all who go through the tree */
     if (sdb__expr_walk_deep(left, is_no_between, NULL) &&

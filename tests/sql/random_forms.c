@@ -292,9 +292,9 @@ static void add_elements(unsigned width, const char *table, bool may_collate)
 
 static void add_row(unsigned width, bool may_be_empty)
 {
-    const bool is_query = !dice(5);
+    const bool is_query = !dice(5), has_star = is_query && !dice(3);
 
-    add("(%s", is_query ? "SELECT " : "");
+    add("(%s%s", has_star ? "SELECT * FROM (" : "", is_query ? "SELECT " : "");
     add_elements(width + !dice(100), is_query && dice(2) ? "i" : "o", true);
     if (is_query) add(" FROM t%u AS i WHERE i.n >= o.n", dice(3));
     if (is_query && may_be_empty && dice(4)) {
@@ -303,7 +303,7 @@ static void add_row(unsigned width, bool may_be_empty)
         add(" AND 0 UNION ALL SELECT ");
         add_elements(width, "o", true);
     }
-    add(")");
+    add("%s)", has_star ? ")" : "");
 }
 
 static void add_row_list(unsigned width)

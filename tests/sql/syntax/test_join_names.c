@@ -252,6 +252,11 @@ START_TEST(rows_of_subqueries_have_the_collations_of_sqlite)
 {
     GIVES("SELECT (1, tag) = (SELECT 1, 'red' COLLATE NOCASE) FROM plain", "0");
     GIVES("SELECT (SELECT 1, 'a' COLLATE NOCASE) BETWEEN (1, 'A') AND (1, 'A')", "1");
+    GIVES("SELECT (SELECT * FROM (SELECT 1, 'a' COLLATE NOCASE)) BETWEEN (1, 'A') AND (1, 'A')",
+          "1");
+    GIVES("SELECT CASE (SELECT * FROM (SELECT 1, 'a' COLLATE NOCASE)) WHEN (1, 'A') THEN 1 END",
+          "1");
+    GIVES("SELECT CASE (SELECT *, 3 FROM (SELECT 1, 2)) WHEN (1, 2, 3) THEN 1 END", "1");
     GIVES("SELECT count(*) FROM plain WHERE (1, tag) = (SELECT 1, 'red' COLLATE NOCASE)", "0");
     GIVES("SELECT (SELECT 1, 'a' WHERE 0 UNION ALL SELECT 1, tag FROM folded) = (1, 'RED')", "0");
     GIVES("SELECT (0, 'a') IN (SELECT 0.0, 'a' UNION ALL SELECT tag, NULL FROM plain)", "0");
