@@ -140,6 +140,15 @@ static inline unsigned expr_arg_count(const struct expr *call)
     return call->list.count - call->sorted;
 }
 
+/* The terms of a call's ORDER BY, which follow its arguments. NULL if it has none. */
+static inline struct item *expr_sort_terms(const struct expr *call)
+{
+    struct item *term = call->list.first;
+
+    for (unsigned i = 0; i < expr_arg_count(call); i++) term = term->next;
+    return term;
+}
+
 /* A collation of the program's own that has no number yet (collate.h); bytes of its `name`. */
 enum { COLLATION_OWN = 255, COLLATION_MOST = 200 };
 

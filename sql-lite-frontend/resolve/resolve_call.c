@@ -160,10 +160,8 @@ static void fail_misused_aggregate(struct resolver *r, struct expr *x, const str
 void sdb__resolve_aggregate(struct resolver *r, struct expr *x, struct select *core)
 {
     struct select *owner = core;
-    struct item *keys = x->list.first;
 
-    for (unsigned i = 0; i < expr_arg_count(x); i++) keys = keys->next;
-    sdb__type_distance_order(keys, core);
+    sdb__type_distance_order(expr_sort_terms(x), core);
     for (; owner; owner = owner->outer) {
         struct looking l = {owner, false, false};
 

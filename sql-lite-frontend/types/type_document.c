@@ -265,10 +265,7 @@ void sdb__type_member_order(struct parse *p, struct item *terms)
 
 static void convert_sort_keys(struct parse *p, const struct expr *call)
 {
-    struct item *keys = call->list.first;
-
-    for (unsigned i = 0; i < expr_arg_count(call); i++) keys = keys->next;
-    sdb__type_member_order(p, keys);
+    sdb__type_member_order(p, expr_sort_terms(call));
     if (call->window) sdb__type_member_order(p, call->window->order.first);
 }
 

@@ -112,10 +112,9 @@ static bool orders_elements(const struct expr *x)
 
 static void convert_ordered_arguments(struct parse *p, struct expr *x)
 {
-    struct item *first = x->list.first, *keys = first;
+    struct item *first = x->list.first;
 
-    for (unsigned i = 0; i < expr_arg_count(x); i++) keys = keys->next;
-    sdb__type_mixed_terms(p, keys);
+    sdb__type_mixed_terms(p, expr_sort_terms(x));
     if (x->window) sdb__type_mixed_terms(p, x->window->order.first);
     if (!first || p->status != SDB_OK) return;
     if (sdb__expr_calls(x, " min max least greatest ")) {
