@@ -371,7 +371,7 @@ static bool looks_like_line_protocol(const struct sdb_input *in)
     return at == end || *at == '\r' || *at == '\n';
 }
 
-/* Fails for a file that nobody has said is CSV, and that is clearly something else. */
+/* Refuses binary data and line protocol, unless an option states the encoding or the layout. */
 static sdb_status refuse_other_format(const struct sdb_input *in)
 {
     const sdb_import_options *o = &in->options;

@@ -28,7 +28,7 @@ struct fts5_registry {
     unsigned depth;                            /* of tokenizers that are creating each other */
     /* While an SQLite file is converted, an unknown tokenizer is replaced by one without tokens. */
     bool allows_placeholder, has_placeholder;
-    bool uses_utf8proc; /* so does the table whose tokenizer is being created (fts_unicode.c) */
+    bool uses_utf8proc; /* for the table whose tokenizer is being created (fts_unicode.c) */
 };
 
 /* ---- fts5_registry.c ---------------------------------------------------------------------- */
